@@ -33,6 +33,8 @@ export interface TlsFiles {
   readonly ca?: string | undefined
   /** The private key of a CA in `ca`, with which the server renews `cert`. Rule: only with `cert` and `ca`. */
   readonly caKey?: string | undefined
+  /** The list of revoked keys. `undefined`: the default file beside `ca`, if it exists. */
+  readonly revoked?: string | undefined
 }
 
 /** What the client port accepts: plaintext and TLS, TLS only, or TLS with a client certificate only. */

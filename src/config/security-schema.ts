@@ -16,13 +16,17 @@ function reloadablePath(description: string, defaultText?: string): z.ZodOptiona
 
 function certificateKeys(
   defaultText?: string,
-): Record<'cert' | 'key' | 'ca' | 'caKey', z.ZodOptional<typeof path>> {
+): Record<'cert' | 'key' | 'ca' | 'caKey' | 'revoked', z.ZodOptional<typeof path>> {
   return {
     cert: reloadablePath('The PEM certificate, followed by any intermediate certificates.', defaultText),
     key: reloadablePath('The unencrypted PEM private key of `tls.cert`.', defaultText),
     ca: reloadablePath('The PEM bundle of the CAs that verify members and client certificates.'),
     caKey: reloadablePath(
       'The private key of a CA in `tls.ca`. With it, the server renews its own certificate.',
+    ),
+    revoked: reloadablePath(
+      'The list of revoked keys, which `dledger cert revoke` writes. The file must exist.',
+      '`revoked-keys.txt` beside `tls.ca`, if it exists',
     ),
   }
 }

@@ -11,10 +11,12 @@ import { loadOrCreateCertificate } from '../rpc/tls/certificate.ts'
 import { CertificateHolder, type CertificateOrigin } from '../rpc/tls/certificate-holder.ts'
 import type { ServerTls } from '../rpc/transport/port-gate.ts'
 import { MemberPeerTls } from './peer-tls.ts'
+import { RevocationList } from '../rpc/tls/revocation-list.ts'
 
 export class MemberTls {
   /** Started by `open` if the certificate is configured, as it is with peer TLS, and otherwise by `start`. */
   readonly certificates: CertificateHolder
+  readonly revocations: RevocationList
   readonly peers: MemberPeerTls
   readonly #config: BrokerConfig
   readonly #logger: Logger
@@ -25,7 +27,9 @@ export class MemberTls {
   /** Checks configured files before the member touches its data directory. Rejects with CONFIG_INVALID. */
   static async open(config: BrokerConfig, clock: Clock, logger: Logger): Promise<MemberTls> {
     const tls = new MemberTls(config, clock, logger.child({ part: 'tls' }))
+    const applyRevocations = await tls.revocations.prepare(config.tls)
     if (config.tls?.cert !== undefined) await tls.start()
+    applyRevocations()
     return tls
   }
 
@@ -34,7 +38,9 @@ export class MemberTls {
     this.#logger = logger
     this.#mode = config.tls?.mode ?? 'optional'
     this.certificates = new CertificateHolder(originOf(config), clock, logger)
-    this.peers = new MemberPeerTls(config, this.certificates)
+    this.revocations = new RevocationList(clock, logger)
+    this.peers = new MemberPeerTls(config, this.certificates, this.revocations)
+    this.revocations.onChange = () => this.peers.revocationsChanged()
     this.certificates.onChange(() => this.#listener?.(this.clientPort))
   }
 
@@ -61,7 +67,7 @@ export class MemberTls {
 
   /** The current settings of the client port. */
   get clientPort(): ServerTls {
-    return { ...this.certificates.current, mode: this.#mode }
+    return { ...this.certificates.current, mode: this.#mode, revocations: this.revocations }
   }
 
   /** Calls `listener` with the settings now and after each change. It replaces the previous listener. */
@@ -73,7 +79,9 @@ export class MemberTls {
   /** Checks the sections `tls` and `peerTls` of a reloaded configuration and returns the step that applies them. */
   async prepare({ tls, peerTls }: Pick<BrokerConfig, 'tls' | 'peerTls'>): Promise<() => void> {
     const applyCertificate = await this.certificates.prepare(originOf({ ...this.#config, tls, peerTls }))
+    const applyRevocations = await this.revocations.prepare(tls)
     return () => {
+      applyRevocations()
       const previous = this.#mode
       // Rule: the listener sees the new mode only together with the new CA.
       this.#mode = tls?.mode ?? 'optional'
@@ -99,13 +107,13 @@ export class MemberTls {
         type: 'gauge',
         name: 'rocketmq_dledger_tls_reload_failed',
         help: 'Whether the TLS files on disk are refused, so that a restart would fail.',
-        samples: [{ value: this.certificates.isRefusing ? 1 : 0 }],
+        samples: [{ value: this.certificates.isRefusing || this.revocations.warnings.length > 0 ? 1 : 0 }],
       },
     ]
   }
 
-  close(): Promise<void> {
-    return this.certificates.close()
+  async close(): Promise<void> {
+    await Promise.all([this.certificates.close(), this.revocations.close()])
   }
 }
 

@@ -7,16 +7,19 @@ import { addressOf } from '../routing/peer-link.ts'
 import { isLoopback } from '../rpc/bind-address.ts'
 import type { CertificateSource } from '../rpc/tls/certificate-holder.ts'
 import { memberCertificateFault } from '../rpc/tls/member-certificate.ts'
+import type { Revocations } from '../rpc/tls/revocation-list.ts'
 
 export class MemberPeerTls {
   readonly #group: { readonly cluster: string; readonly group: string }
   readonly #certificates: CertificateSource
+  readonly #revocations: Revocations | undefined
   #config: PeerTlsConfig
   #current: PeerTls | undefined
   #listener: () => void = () => undefined
 
   /** `certificates` may be started later. */
-  constructor({ cluster, group, peerTls }: BrokerConfig, certificates: CertificateSource) {
+  constructor({ cluster, group, peerTls }: BrokerConfig, certificates: CertificateSource, revocations?: Revocations) {
+    this.#revocations = revocations
     this.#group = { cluster, group }
     this.#certificates = certificates
     this.#config = peerTls
@@ -56,6 +59,11 @@ export class MemberPeerTls {
     this.#update()
   }
 
+  /** The listener then drops the connections to name servers, whose sockets the list cannot watch. */
+  revocationsChanged(): void {
+    this.#listener()
+  }
+
   #update(): void {
     const { mode, names = [] } = this.#config
     const { cert, key, ca } = this.#certificates.current
@@ -67,7 +75,8 @@ export class MemberPeerTls {
             mode,
             credentials: { cert, key, ca },
             names,
-            certificateFault: (one, group = rule.group) => memberCertificateFault(one, { ...rule, group }),
+            certificateFault: (one, group = rule.group) => this.#revocations?.faultOf(one.raw) ?? memberCertificateFault(one, { ...rule, group }),
+ revocations: this.#revocations,
           }
     this.#listener()
   }

@@ -70,7 +70,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
         : []),
     ],
     nameServerFailures: parts.nameServerFailures.current,
-    securityModes: { peerTlsMode: tls.peers.mode, clientTlsMode: tls.mode, authMode: access.mode },
+    securityModes: { peerTlsMode: tls.peers.mode, clientTlsMode: tls.mode, authMode: access.mode, ...tls.revocations.report },
     peerTls: link.transport,
     peerLinks: link.transport.links,
     firstUser: parts.memberAccess.firstUser,
@@ -78,6 +78,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
       ...problemsWith('other', [
         ...parts.memberAccess.notes(),
         ...tls.certificates.warnings,
+        ...tls.revocations.warnings,
         ...tls.peers.portNotes(config.listen.peer, access.mode),
         ...parts.nameServers.securityNotes,
       ]),

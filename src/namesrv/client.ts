@@ -13,6 +13,7 @@ import type { Draft } from '../rpc/draft.ts'
 import type { NameServerCalls, RegisterRequest } from '../rpc/generated/namesrv-types.ts'
 import type { TlsMaterial } from '../rpc/tls/tls-material.ts'
 import { HARDENED_TLS_OPTIONS } from '../rpc/tls/tls-options.ts'
+import type { Revocations } from '../rpc/tls/revocation-list.ts'
 
 export const REGISTER_EVERY_MS = 30_000
 /** After a failure a name server is told again sooner, so that one that was restarted is soon complete. */
@@ -151,6 +152,7 @@ export class Registrar {
 export interface RegistrationTls {
   readonly mode: PeerTlsMode
   readonly credentials: TlsMaterial
+  readonly revocations?: Revocations | undefined
 }
 
 type Client = StreamingClient<NameServerCalls>
@@ -197,7 +199,7 @@ export class NameServerClients {
     const tls = this.#tls
     if (tls?.mode !== 'prefer' && tls?.mode !== 'required')
       return this.#tell(this.#client(address), address, request, signal)
-    const client = this.#secureClient(address, tls.credentials)
+    const client = this.#secureClient(address, tls)
     try {
       await this.#tell(client, address, request, signal)
       this.#drop(this.#plaintext, address)
@@ -273,11 +275,11 @@ export class NameServerClients {
     return this.#plaintext.get(address) ?? this.#open(this.#plaintext, address)
   }
 
-  #secureClient(address: string, credentials: TlsMaterial): Client {
+  #secureClient(address: string, { credentials, revocations }: RegistrationTls): Client {
     const known = this.#secure.get(address)
     if (known !== undefined) return known
     const context = createSecureContext({ ...HARDENED_TLS_OPTIONS, ...credentials })
-    return this.#open(this.#secure, address, { context })
+    return this.#open(this.#secure, address, { context, faultOf: (one) => revocations?.faultOf(one) })
   }
 
   /** A timeout drops the client, which would otherwise wait at the name server's former address until TCP gives up. */

@@ -15,6 +15,7 @@ import { memberCertificateFault } from '../rpc/tls/member-certificate.ts'
 import { serverIdentities } from '../rpc/tls/server-identity.ts'
 import type { KeyAndCertificate, ServerTls } from '../rpc/transport/port-gate.ts'
 import type { RegistrationGuard } from './service.ts'
+import { RevocationList, type RevocationReport, type Revocations } from '../rpc/tls/revocation-list.ts'
 
 const REGISTER_PATH = '/dledger.v1.NameServer/Register'
 const OFF: PeerTlsConfig = { mode: 'off' }
@@ -26,6 +27,7 @@ export interface RelayTls {
   /** Trusted in addition to the public CAs. */
   readonly ca: string | Buffer | undefined
   readonly verifies: boolean
+  readonly revocations?: Revocations
 }
 
 export class NameServerSecurity implements RegistrationGuard {
@@ -35,6 +37,7 @@ export class NameServerSecurity implements RegistrationGuard {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #refusals: RefusalLog
+  readonly #revocations: RevocationList
   #peerTls = OFF
   #holder: CertificateHolder | undefined
   /** Served while no certificate is configured. */
@@ -49,11 +52,12 @@ export class NameServerSecurity implements RegistrationGuard {
     this.#clock = clock
     this.#logger = logger
     this.#refusals = new RefusalLog(clock, logger, 'registration refused')
+    this.#revocations = new RevocationList(clock, logger.child({ part: 'tls' }))
   }
 
   get tls(): ServerTls | undefined {
     const material = this.#holder?.current ?? this.#selfSigned
-    return material && { ...material, mode: 'optional' }
+    return material && { ...material, mode: 'optional', revocations: this.#revocations }
   }
 
   /**
@@ -61,7 +65,11 @@ export class NameServerSecurity implements RegistrationGuard {
    * settings: a client that has accepted its self-signed certificate verifies no server.
    */
   get relayTls(): RelayTls {
-    return { ca: this.#holder?.current.ca, verifies: this.#holder !== undefined || this.#hasCa }
+    return { ca: this.#holder?.current.ca, verifies: this.#holder !== undefined || this.#hasCa, revocations: this.#revocations }
+  }
+
+  get revocationReport(): RevocationReport {
+    return this.#revocations.report
   }
 
   get isEnforcing(): boolean {
@@ -69,16 +77,18 @@ export class NameServerSecurity implements RegistrationGuard {
   }
 
   get note(): string | undefined {
-    const notes = [...this.#openNotes(), ...(this.#holder?.warnings ?? [])]
+    const notes = [...this.#openNotes(), ...(this.#holder?.warnings ?? []), ...this.#revocations.warnings]
     return notes.length === 0 ? undefined : notes.join('; ')
   }
 
   /** Loads the files of `config`, and returns the step that applies it. Rejects with CONFIG_INVALID. */
   async prepare(config: SecurityConfig): Promise<() => void> {
+    const applyRevocations = await this.#revocations.prepare(config.tls)
     const origin = certificateOrigin(config)
     const holder = origin && new CertificateHolder(origin, this.#clock, this.#logger.child({ part: 'tls' }))
     await holder?.start()
     return () => {
+      applyRevocations()
       void this.#holder?.close()
       this.#holder = holder
       this.#hasCa = config.tls?.ca !== undefined
@@ -120,7 +130,7 @@ export class NameServerSecurity implements RegistrationGuard {
   }
 
   async close(): Promise<void> {
-    await this.#holder?.close()
+    await Promise.all([this.#holder?.close(), this.#revocations.close()])
   }
 
   #changed(): void {

@@ -4,6 +4,7 @@ import type { NameServerCalls, RegisterRequest } from '../rpc/generated/namesrv-
 import type { CallContext, Method } from '../rpc/service.ts'
 import { typedService } from '../rpc/typed-service.ts'
 import { RouteTable } from './route-table.ts'
+import type { RevocationReport } from '../rpc/tls/revocation-list.ts'
 
 /** Decides who may register. */
 export interface RegistrationGuard {
@@ -11,6 +12,7 @@ export interface RegistrationGuard {
   check(context: CallContext, request: RegisterRequest): void
   /** What members are to report about the security of this name server. */
   readonly note: string | undefined
+  readonly revocationReport?: RevocationReport
 }
 
 /** What the service needs from outside. */
@@ -36,7 +38,7 @@ export function nameService(options: NameServiceOptions): readonly Method[] {
       return Promise.resolve(securityNote === undefined ? {} : { securityNote })
     },
     DescribeCluster: (_, { group, cluster }) =>
-      Promise.resolve({ groups: table.groups(now(), group, cluster) }),
+      Promise.resolve({ groups: table.groups(now(), group, cluster), ...options.guard?.revocationReport }),
     DescribeTopicRoute: (_, { topic }) => Promise.resolve(table.topicRoute(topic, now())),
   })
 }

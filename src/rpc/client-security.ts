@@ -32,6 +32,8 @@ export interface ClientTls {
   readonly serverName?: string | undefined
   /** Replaces the files, for a certificate that is held in memory. */
   readonly context?: SecureContext | undefined
+  /** Why a server's valid certificate, in DER, is refused. */
+  readonly faultOf?: ((certificate: Buffer) => string | undefined) | undefined
 }
 
 export interface ClientSecurity {
@@ -60,7 +62,10 @@ export function channelSecurity(
   const name = tls.serverName ?? experimental.splitHostPort(address)?.host ?? address
   return {
     credentials: ChannelCredentials.createFromSecureContext(tls.context ?? secureContextOf(tls), {
-      checkServerIdentity: (_sent, certificate) => checkServerIdentity(name, certificate),
+      checkServerIdentity: (_sent, certificate) => {
+ const fault = tls.faultOf?.(certificate.raw)
+ return fault === undefined ? checkServerIdentity(name, certificate) : new Error(fault)
+},
     }),
     options: { 'grpc.ssl_target_name_override': isIP(name) === 0 ? name : NO_SERVER_NAME },
   }

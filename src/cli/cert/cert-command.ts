@@ -1,4 +1,4 @@
-/** `cert`: creates a CA, and issues and renews the certificates of members, name servers and clients. */
+/** `cert`: creates a CA, and issues, renews and revokes the certificates of members, name servers and clients. */
 import { type Command, InvalidArgumentError } from 'commander'
 import { parseList } from '../../base/text/human-input.ts'
 import { AUTHORITY_DAYS, CERTIFICATE_DAYS, type CertificateSubject } from '../../rpc/tls/authority.ts'
@@ -12,6 +12,7 @@ import {
   writeAuthority,
   writeIssued,
 } from '../../ops/deployment/cert-files.ts'
+import { addRevokeCommand } from './revoke-command.ts'
 
 const DAYS_MAX = 36_500
 const HOSTS_MAX = 100
@@ -20,6 +21,7 @@ const EXAMPLES = `Examples:
   dledger cert member --ca pki/ca.crt --cluster prod --group broker-0 --hosts vm4,10.0.0.4 --out pki/vm4
   dledger cert client --ca pki/ca.crt --name billing --out pki/billing
   dledger cert renew pki/vm4.crt --ca pki/ca.crt
+  dledger cert revoke vm3 --dir conf
 `
 
 interface NewFiles {
@@ -38,7 +40,7 @@ interface ServerOptions extends IssueOptions {
 export function addCertCommand(program: Command): void {
   const cert = program
     .command('cert')
-    .description('create a CA, and issue and renew certificates')
+    .description('create a CA, and issue, renew and revoke certificates')
     .addHelpText('before', EXAMPLES)
   withNewFiles(cert.command('ca'), AUTHORITY_DAYS)
     .description('create a certificate authority')
@@ -69,6 +71,7 @@ export function addCertCommand(program: Command): void {
     .action(async (file: string, options: AuthorityPaths & { days?: number }) =>
       say(await renewFile(file, options, options.days)),
     )
+  addRevokeCommand(cert)
 }
 
 async function issue(subject: CertificateSubject, options: IssueOptions): Promise<void> {

@@ -31,6 +31,7 @@ import { Reloader } from './reloader.ts'
 import { type PreparedServer, runServer, type ServerHost, tellParent } from './server-process.ts'
 import { ownershipFault } from '../../ops/member/member-user.ts'
 import { say } from '../output/terminal.ts'
+import { checkRevocationList } from '../../rpc/tls/revocation-list.ts'
 
 const EXAMPLES = `Examples:
   node bin/dledger.cjs broker -c n1.yaml
@@ -192,4 +193,5 @@ async function printConfig({ config, warnings }: LoadedBroker): Promise<void> {
   const { originOf } = await import('../../member/own-certificate.ts')
   const { paths, use, generate } = originOf(config)
   if (generate === undefined) await checkTlsFiles(await readTlsFiles(paths), use, Date.now())
+  await checkRevocationList(config.tls)
 }

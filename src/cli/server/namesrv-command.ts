@@ -16,6 +16,7 @@ import { logWarnings, printWarnings } from './config-warnings.ts'
 import { Reloader } from './reloader.ts'
 import { type PreparedServer, runServer, type ServerHost } from './server-process.ts'
 import { say } from '../output/terminal.ts'
+import { checkRevocationList } from '../../rpc/tls/revocation-list.ts'
 
 const EXAMPLES = `Examples:
   node bin/dledger.cjs namesrv   listen on 127.0.0.1:9876
@@ -47,6 +48,7 @@ async function runNamesrv(options: NamesrvOptions): Promise<void> {
     printWarnings(warnings)
     const origin = certificateOrigin(config)
     if (origin !== undefined) await checkTlsFiles(await readTlsFiles(origin.paths), origin.use, Date.now())
+    await checkRevocationList(config.tls)
     return
   }
   const { log, reloader, start } = await prepareNamesrv(options, { env: process.env })

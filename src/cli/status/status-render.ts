@@ -172,8 +172,8 @@ function securityLines(members: readonly MemberFacts[]): string[] {
   const ids = new Map<string, number[]>()
   for (const { id, status } of members) {
     if (status === undefined) continue
-    const { peerTlsMode = 'off', clientTlsMode = 'optional', authMode = 'off' } = status
-    const modes = `peerTls.mode ${peerTlsMode}, tls.mode ${clientTlsMode}, auth.mode ${authMode}`
+    const { peerTlsMode = 'off', clientTlsMode = 'optional', authMode = 'off', revokedKeyCount } = status
+    const modes = `peerTls.mode ${peerTlsMode}, tls.mode ${clientTlsMode}, auth.mode ${authMode}${revokedKeyCount ? `, revoked keys ${revokedKeyCount}` : ''}`
     ids.set(modes, [...(ids.get(modes) ?? []), id])
   }
   return [...ids].map(

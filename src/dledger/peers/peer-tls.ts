@@ -6,6 +6,7 @@ import { X509Certificate } from 'node:crypto'
 import type { Socket, TcpNetConnectOpts } from 'node:net'
 import { connect, createSecureContext, createServer, type SecureContext, type TLSSocket } from 'node:tls'
 import { HARDENED_TLS_OPTIONS } from '../../rpc/tls/tls-options.ts'
+import type { Revocations } from '../../rpc/tls/revocation-list.ts'
 
 /** TLS 1.3 has neither renegotiation nor weak ciphers, and both ends run dledger. */
 const PROTOCOL = { ...HARDENED_TLS_OPTIONS, minVersion: 'TLSv1.3' } as const
@@ -27,15 +28,18 @@ export interface PeerTls {
   readonly names: readonly string[]
   /** Why a certificate with a valid chain is not that of a member of `group` (default: this one), if it is not. */
   readonly certificateFault: (certificate: X509Certificate, group?: string) => string | undefined
+  /** Closes the connections of keys that are revoked later. `certificateFault` refuses those that already are. */
+  readonly revocations?: Revocations | undefined
 }
 
 const contexts = new WeakMap<PeerCredentials, SecureContext>()
 
 /** Dials with TLS. The socket emits `secureConnect` only if the server has proved to be a member. */
-export function connectTls(target: TcpNetConnectOpts, { credentials, certificateFault }: PeerTls): TLSSocket {
+export function connectTls(target: TcpNetConnectOpts, tls: PeerTls): TLSSocket {
+  const { credentials, certificateFault, revocations } = tls
   const secureContext = contexts.get(credentials) ?? createSecureContext({ ...credentials, ...PROTOCOL })
   contexts.set(credentials, secureContext)
-  return connect({
+  const socket = connect({
     ...target,
     secureContext,
     rejectUnauthorized: true,
@@ -44,6 +48,7 @@ export function connectTls(target: TcpNetConnectOpts, { credentials, certificate
       return fault === undefined ? undefined : new Error(fault)
     },
   })
+  return socket.once('secureConnect', () => revocations?.admit(socket))
 }
 
 /** Calls `decided` when the first byte has arrived, and leaves that byte unread. */
@@ -82,8 +87,9 @@ export class TlsAcceptor {
     const options = { ...tls.credentials, ...PROTOCOL, requestCert: true, rejectUnauthorized: false }
     this.#server = createServer(options, (socket) => {
       const secured = this.#pending.get(endsOf(socket))
-      if (secured === undefined) socket.destroy()
-      else secured(socket)
+      if (secured === undefined) return void socket.destroy()
+      tls.revocations?.watch(socket)
+      secured(socket)
     })
     this.#server.on('tlsClientError', (error, socket) => {
       failed(socket.remoteAddress, tlsErrorText(error))

@@ -47,6 +47,7 @@ export class TlsTerminator {
       rejectUnauthorized: mode === 'mutual',
     }
     const server = createServer({ ...options, key, cert, ca }, (socket) => {
+      if (tls.revocations?.admit(socket) === false) return
       this.#verifiedWith.set(socket, tls)
       this.#secured(socket)
     })

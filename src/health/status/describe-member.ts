@@ -90,6 +90,8 @@ export interface MemberFacts extends MembershipFacts {
     readonly peerTlsMode: PeerTlsMode
     readonly clientTlsMode: TlsMode
     readonly authMode: AuthMode
+    readonly revokedKeyCount?: number
+    readonly revokedKeysDigest?: string
   }
   /** Notes that do not affect the verdict. Members that report the same sentence are listed together. */
   readonly securityNotes: readonly Problem[]

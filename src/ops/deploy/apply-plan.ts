@@ -10,6 +10,8 @@ import { execute } from './execute.ts'
 import { recordFounded } from './founded-record.ts'
 import type { Plan } from './plan/plan.ts'
 import type { FoundedState, HostStep } from './plan/steps.ts'
+import { knownRevoked, recordRevoked } from './revoked-files.ts'
+import { keysIn, retiredDirectories } from './host-keys.ts'
 
 /** The record for the start of a plan, with the cluster ids that the plan found. */
 export function recordOf(
@@ -45,6 +47,7 @@ export async function apply(run: Run, prepared: Prepared): Promise<void> {
   using progress = operator.startProgress()
   // The issued keys exist nowhere else, so they are saved before a step can fail.
   refreshDirectory(directory, prepared.sets, prepared.secrets, clock.wall())
+  recordRevoked(directory, knownRevoked(directory, claim.facts.values()))
   await claim.keeper.write(recordOf(run, prepared))
   removeDirectoryJournal(directory)
   await execute(prepared, {
@@ -76,8 +79,17 @@ export async function apply(run: Run, prepared: Prepared): Promise<void> {
 /** A replaced host is not in the file, so it is not locked. It gets the record, which an older copy of the directory finds there. */
 async function runOnHost(run: Run, step: HostStep): Promise<void> {
   if (step.type !== 'retire') return run.claim.agent.run(step)
+  // A stolen host gets no script, and no record, whose settings may hold secrets.
+  if (isRevoked(run.directory, step.host)) return
   await run.ports.agent.run(step)
   await run.ports.agent.writeRecord(step.host, recordText(currentRecord(run)))
+}
+
+/** Whether the keys that a replaced host had last are revoked. */
+function isRevoked(directory: string, host: string): boolean {
+  const revoked = knownRevoked(directory, [])
+  const last = retiredDirectories(directory, host).sort().at(-1)
+  return last !== undefined && [...keysIn(last).values()].some((key) => revoked.has(key))
 }
 
 async function recordGroup(

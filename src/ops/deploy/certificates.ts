@@ -5,11 +5,13 @@ import { join } from 'node:path'
 import { readConfigText } from '../../config/config-text.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
 import { altNameOf } from '../../rpc/tls/authority.ts'
-import { type HostSet, type HostFile, memberStemOf, SECRET_FILES } from '../deployment/host-set.ts'
+import { directoryOf, type HostSet, type HostFile, memberStemOf, SECRET_FILES } from '../deployment/host-set.ts'
 import { hostFiles, secretPath } from '../deployment/host-files.ts'
 import { firstUserText, furtherNames, Secrets } from '../deployment/secrets.ts'
 import type { HostFacts } from './observe.ts'
 import { refuseInput } from '../situation/admit.ts'
+import { keyHashOf, type RevokedKeys } from '../../rpc/tls/revoked-keys.ts'
+import { neededRevokedFiles } from './revoked-files.ts'
 
 /** As for a server that renews its own certificate. */
 const RENEWAL_MS = 60 * 86_400_000
@@ -22,6 +24,8 @@ export interface CertificateOptions {
   readonly replacesFirstUser: boolean
   readonly renewsAll: boolean
   readonly nowMs: number
+  /** The union of all known lists. */
+  readonly revoked: RevokedKeys
 }
 
 /** The files to write, in order. The CA key is needed only if something must be issued. */
@@ -67,6 +71,7 @@ export async function neededSecrets(
       ![host, ...furtherNames(set, groups, tlsNames)].every((name) => hasName(certificate, name))
     )
   })
+  for (const server of servers) checkNotRevoked(host, `${server.stem}.crt`, stale.includes(server), facts, options)
   const isMissing = (name: string): boolean => !files.has(secretPath(name))
   const names = [
     ...(set.security === 'renewing' && (renewsAll || isMissing(SECRET_FILES.caKey))
@@ -78,7 +83,7 @@ export async function neededSecrets(
   const text = authorities.join('')
   const bundle: HostFile[] =
     text === trusted.join('') ? [] : [{ path: secretPath(SECRET_FILES.ca), text, access: 'public' }]
-  const copied = [...bundle, ...neededFirstUser(facts, options)]
+  const copied = [...neededRevokedFiles(options.revoked, facts), ...bundle, ...neededFirstUser(facts, options)]
   if (names.length === 0) return copied
   if (!existsSync(join(directory, SECRET_FILES.caKey)))
     refuseInput(`${host} needs ${names.join(', ')}: put ${SECRET_FILES.caKey} into ${directory}`)
@@ -94,6 +99,23 @@ export async function neededSecrets(
   )
     refuseInput(`${host} does not trust the new CA yet: deploy ${caPath} before any certificate changes`)
   return [...copied, ...issued]
+}
+
+/** A stolen host gets no new key. It can delete its own certificate, so the directory's copy counts too. */
+function checkNotRevoked(
+  host: string,
+  name: string,
+  isIssuing: boolean,
+  { files }: HostFacts,
+  { directory, revoked }: CertificateOptions,
+): void {
+  if (revoked.size === 0) return
+  const copy = join(directory, directoryOf(host), name)
+  const texts = [files.get(secretPath(name)), isIssuing && existsSync(copy) ? readConfigText(copy, 'certificate') : '']
+  if (texts.flatMap((text) => certificatesIn(text).slice(0, 1)).some((one) => revoked.has(keyHashOf(one))))
+    refuseInput(
+      `the key of ${name} on ${host} is revoked. Replace the host, or leave it out with --without-host ${host}. To give it new keys after you have reinstalled it, delete the .crt files in ${join(directory, directoryOf(host))}.`,
+    )
 }
 
 /** The backup service signs in with this file, and a new group takes its first user from it. */

@@ -23,9 +23,10 @@ import {
 } from '../deployment/host-set.ts'
 import { configurationFiles, secretPath } from '../deployment/host-files.ts'
 import { installScript } from '../deployment/install-script.ts'
+import { REVOKED_FILE, REVOKED_MARKER_FILE } from '../../rpc/tls/revoked-keys.ts'
 
 /** No host name can equal it, because host names are in lower case. */
-const RETIRED_DIRECTORY = 'RETIRED'
+export const RETIRED_DIRECTORY = 'RETIRED'
 
 /** `secrets`: by host, those that were just issued. */
 export function refreshDirectory(
@@ -66,6 +67,11 @@ export function replaceFile(path: string, text: string, mode: number): void {
   }
 }
 
+/** The list of revoked keys is kept once for all hosts, so that an old install script cannot shorten a host's list. */
+function isOwn({ path }: HostFile): boolean {
+  return ![REVOKED_FILE, REVOKED_MARKER_FILE].includes(basename(path))
+}
+
 function refreshHost(
   directory: string,
   set: HostSet,
@@ -75,7 +81,7 @@ function refreshHost(
 ): void {
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   const files = configurationFiles(set, host)
-  for (const { path, text, access } of [...files, ...secrets])
+  for (const { path, text, access } of [...files, ...secrets.filter(isOwn)])
     write(join(directory, basename(path)), text, access === 'public' ? 0o644 : 0o600)
   const kept = readdirSync(directory)
     .filter((name) => /\.(?:crt|key)$/.test(name) || name === SECRET_FILES.firstUser)

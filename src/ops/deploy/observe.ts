@@ -18,6 +18,7 @@ import {
 import { floatingAddressFaults, floatingAddressScript } from './floating-address.ts'
 import { type HostFitness, parseFitness, REQUIREMENTS_SCRIPT } from './release/host-requirements.ts'
 import { onAll } from '../hosts/hosts.ts'
+import { REVOKED_FILE } from '../../rpc/tls/revoked-keys.ts'
 
 /** Has a file for each unit whose process may be older than its files. */
 export const PENDING_DIRECTORY = '/etc/dledger/restart-pending'
@@ -110,6 +111,7 @@ if program=$(command -v dledger); then echo "program $(readlink "$program" || ec
 for path in ${SECRETS_DIRECTORY}/*; do echo "file $path"; done
 for path in /etc/dledger/{member,namesrv}*.yaml /etc/systemd/system/dledger*{,/${MOUNT_DROP_IN}}; do show file "$path" "$path"; done
 for path in ${SECRETS_DIRECTORY}/*.crt; do echo "file $path $(sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$path" | base64 -w0)"; done
+path=${SECRETS_DIRECTORY}/${REVOKED_FILE}; show file $path $path
 path=${SECRETS_DIRECTORY}/${SECRET_FILES.firstUser}
 if [ -f $path ]; then echo "first-user $(sha256sum <$path)"; fi
 for path in ${PENDING_DIRECTORY}/*; do echo "pending \${path##*/}"; done

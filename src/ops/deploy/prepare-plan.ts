@@ -16,6 +16,7 @@ import { editOf, type Observation } from '../situation/observation.ts'
 import type { Facts, Step } from './plan/steps.ts'
 import { hostsIn } from '../record/own-record.ts'
 import { journalFlags } from '../restore/restore-journal.ts'
+import { knownRevoked } from './revoked-files.ts'
 
 export async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
   const { directory, deployment, security, request, ports, absentHosts, moves = [] } = run
@@ -32,6 +33,7 @@ export async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared
       facts.groups.size > 0 || [...facts.hosts.values()].every(({ identities }) => identities.size === 0),
     renewsAll: request.renewCertificates === true,
     nowMs: ports.clock.wall(),
+    revoked: knownRevoked(directory, hosts.values()),
   }
   const secrets = new Map<string, HostFile[]>()
   for (const set of deployment.sets) {

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { chmod, chown, realpath, stat } from 'node:fs/promises'
-import { basename, dirname, format, parse } from 'node:path'
+import { basename, dirname, format, join, parse } from 'node:path'
 import {
   type CertificateSubject,
   createAuthority,
@@ -22,6 +22,7 @@ import {
 import { isIssuedBy } from '../../rpc/tls/tls-material.ts'
 import { notAfterMs, timeText } from '../../rpc/tls/validity.ts'
 import { UsageError } from '../exit-codes.ts'
+import { keyHashOf, parseRevokedKeys, REVOKED_FILE } from '../../rpc/tls/revoked-keys.ts'
 
 const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
 
@@ -60,6 +61,9 @@ export async function renewFile(
   const old =
     (first.ca ? certificates.find((one) => one.publicKey.equals(issuer.publicKey)) : undefined) ?? first
   if (!isIssuedBy(old, issuer)) throw pemError(file, `was not issued by the CA in ${paths.ca}`)
+  const list = join(dirname(paths.ca), REVOKED_FILE)
+  if (existsSync(list) && parseRevokedKeys(await readPemFile('the list', list)).has(keyHashOf(old)))
+    throw pemError(file, `has a key that ${list} revokes; issue a new certificate, which gets a new key`)
   const renewed = old.publicKey.equals(issuer.publicKey)
     ? await renewAuthority(authority, Date.now(), days)
     : await renewCertificate(authority, old.toString(), Date.now(), days)

@@ -22,6 +22,7 @@ import { hostSecrets, writeAdministratorFiles } from './pull-secrets.ts'
 import { findDeployment, type Found } from './pull-survey.ts'
 import { withDiskShares } from '../deploy/disk-shares.ts'
 import { advising, intentOf } from '../situation/admit.ts'
+import { knownRevoked, recordRevoked } from '../deploy/revoked-files.ts'
 
 export interface PullRequest {
   /** The directory to rebuild. It need not exist. */
@@ -64,6 +65,7 @@ async function runPull({ directory, host }: PullRequest, ports: Ports): Promise<
   const missing = writeAdministratorFiles(directory, found, files)
   const sets = withDiskShares(deployment, found.facts).sets.map((set) => withInstalledIds(set, found.facts))
   refreshDirectory(directory, sets, hostSecrets(found), ports.clock.wall(), (...call) => files.write(...call))
+  recordRevoked(directory, knownRevoked(directory, found.facts.values()))
   writeFounded(directory, found)
   if (record !== undefined) {
     // Rule: the record comes last, because it declares that the directory's file builds on this revision.

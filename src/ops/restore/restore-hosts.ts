@@ -11,6 +11,7 @@ import type { Facts, Update } from '../deploy/plan/steps.ts'
 import type { Claim } from '../record/claim-hosts.ts'
 import type { Job } from './restore-members.ts'
 import type { Target } from './restore-plan.ts'
+import { knownRevoked } from '../deploy/revoked-files.ts'
 
 export interface Installation {
   /** Stops no server, and replaces no program, unit or configuration but that of a moved host's name server. */
@@ -42,6 +43,7 @@ export async function planInstallations(
     replacesFirstUser: false,
     renewsAll: false,
     nowMs,
+    revoked: knownRevoked(directory, observed.values()),
   }
   const installations: Installation[] = []
   for (const set of sets) {

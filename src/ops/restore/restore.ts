@@ -53,6 +53,7 @@ import { currentRecord } from '../deploy/deploy-run.ts'
 import { observeHosts } from '../deploy/observe.ts'
 import type { Situation } from '../../health/advice/situation.ts'
 import { rethrowInvariant } from '../../base/assert.ts'
+import { knownRevoked, recordRevoked } from '../deploy/revoked-files.ts'
 
 const OTHER_GROUPS_HINT = '\nThe restored group rejoins only while every other group has a leader.'
 
@@ -150,6 +151,7 @@ async function runRestore(
     if (request.yes !== true)
       await confirmPlan(operator, 'Stop these groups, and drop everything after these times?')
     if (request.yes !== true) await confirmMarks(operator, marks)
+    recordRevoked(directory, knownRevoked(directory, claim.facts.values()))
     await prepare(run, jobs, installations)
     await replace(run, jobs, installations).catch(async (cause: unknown) => {
       const isRestored = ({ quorum }: Situation): boolean =>

@@ -268,6 +268,9 @@ export interface MemberStatus {
   readonly peerTlsMode?: string
   readonly clientTlsMode?: string
   readonly authMode?: string
+  /** The size of the loaded list of revoked keys, and a hash that is equal for equal lists. Absent from an older version. */
+  readonly revokedKeyCount?: number
+  readonly revokedKeysDigest?: string
   /** The broker groups of the cluster, this one included. Empty unless the group has joined a cluster. */
   readonly brokerGroups: readonly RecordedGroup[]
   /** Only from the leader of a group that has joined. */

@@ -127,6 +127,9 @@ export interface MemberLiveness {
 
 export interface DescribeClusterResponse {
   readonly groups: readonly BrokerGroup[]
+  /** The name server's own list of revoked keys, as in MemberStatus. */
+  readonly revokedKeyCount?: number
+  readonly revokedKeysDigest?: string
 }
 
 export interface DescribeTopicRouteRequest {

@@ -6,6 +6,7 @@ import type { Socket } from 'node:net'
 import { createServer, type Server as TlsServer, type TLSSocket } from 'node:tls'
 import { assert } from '../../base/assert.ts'
 import { HARDENED_TLS_OPTIONS, listenerAuthorities } from '../tls/tls-options.ts'
+import type { Revocations } from '../tls/revocation-list.ts'
 
 /** The protocol of a connection. */
 export type DetectedProtocol = 'tls' | 'http2' | 'http1' | 'unknown'
@@ -24,6 +25,7 @@ export interface ServerTls extends KeyAndCertificate {
   /** Verifies client certificates, PEM. `mutual` needs it. */
   readonly ca?: string | Buffer | undefined
   readonly mode: TlsMode
+  readonly revocations?: Revocations | undefined
 }
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
@@ -98,7 +100,7 @@ export class TlsGate {
     handshakeMsMax: number,
     secured: (socket: TLSSocket) => void,
   ) {
-    const { key, cert, ca, mode } = tls
+    const { key, cert, ca, mode, revocations } = tls
     assert(mode !== 'mutual' || ca !== undefined, 'mutual TLS has a CA')
     this.mode = mode
     const options = {
@@ -111,7 +113,7 @@ export class TlsGate {
     }
     this.#server = createServer({ ...options, key, cert, ca: listenerAuthorities(cert, ca) }, (socket) => {
       socket.on('error', () => socket.destroy())
-      secured(socket)
+      if (revocations?.admit(socket) !== false) secured(socket)
     })
     this.#server.on('tlsClientError', (_error, socket) => socket.destroy())
   }

@@ -1,4 +1,5 @@
 /** Implements `HostAgent` on the simulated hosts. Each method follows its script in `ssh-agent.ts`. */
+import { createHash } from 'node:crypto'
 import { text as textOf } from 'node:stream/consumers'
 import { withSavedIds } from '../../../src/backup/restored-members.ts'
 import { nodeId } from '../../../src/base/brand.ts'
@@ -29,6 +30,7 @@ import {
   visibleOn,
 } from './world.ts'
 import { SilenceError } from '../../../src/ops/probe.ts'
+import { secretsOn } from './revoked-keys.ts'
 
 /** `locked`: the hosts whose locks this agent holds. */
 export function simulatedAgent(session: Session, locked: readonly string[] = []): HostAgent {
@@ -53,7 +55,7 @@ export function simulatedAgent(session: Session, locked: readonly string[] = [])
       session.point('write the record', host)
       host.record = text
     },
-    readSecrets: (name) => reach(name) && new Map(),
+    readSecrets: (name) => secretsOn(reach(name)),
     observe: (set, name) => factsOf(reach(name), set),
     upload(name, { program }) {
       const host = reach(name)
@@ -132,11 +134,12 @@ function factsOf(host: Host, set: HostSet): HostFacts {
     }
     return [[name, identity] as const]
   })
+  const firstUser = host.files['/etc/dledger/secrets/first-user.yaml']
   return {
     program: host.program,
     version: host.program.split('/')[2] ?? '',
     files: new Map(Object.entries(host.files)),
-    firstUserHash: undefined,
+    firstUserHash: firstUser && createHash('sha256').update(firstUser).digest('hex'),
     identities: new Map(identities),
     damaged: new Set(),
     mounts: new Map(set.groups.map(({ name }) => [dataDirectoryOf(set, name), host.isMounted ? MOUNT : '/'])),

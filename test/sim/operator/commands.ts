@@ -20,6 +20,8 @@ import { runRecovery } from './member-recovery.ts'
 import type { Advice } from '../../../src/health/advice/next-step.ts'
 import { AdvisedError } from '../../../src/ops/situation/admit.ts'
 import { unfinishedReturn } from '../../../src/ops/sites/return-site.ts'
+import { revoke } from '../../../src/ops/revoke/revoke.ts'
+import { askNameServer } from './revoked-keys.ts'
 
 /** Timers fire late, so that a wait that fails takes few polls. */
 const TIMER_MS_MIN = 2_500
@@ -41,6 +43,7 @@ const OPTIONS = {
   from: { type: 'string' },
   host: { type: 'string' },
   site: { type: 'string' },
+  target: { type: 'string' },
   to: { type: 'string' },
   'without-host': { type: 'string' },
   'without-site': { type: 'string' },
@@ -97,7 +100,7 @@ export async function runCommand(
         ? runSwitch(session, command.flags.to ?? '')
         : command.verb === 'recover'
           ? runRecovery(session, command.flags)
-          : start(command, path, portsOf(session, lines, warnings))
+          : command.verb === 'revoke' ? runRevoke(command, path, session, portsOf(session, lines, warnings)) : start(command, path, portsOf(session, lines, warnings))
       ).then(
         () => ['done', undefined] as const,
         (cause: unknown) => {
@@ -146,6 +149,13 @@ async function start({ verb, flags }: Command, directory: string, ports: Deploym
   const error = unfinishedReturn(directory, (await returnDeployment(request, ports)).groups)
   if (error !== undefined) throw error
   return undefined
+}
+
+function runRevoke({ flags }: Command, directory: string, { world }: Session, ports: DeploymentPorts): Promise<unknown> {
+  return revoke(
+    { directory, target: flags.target ?? '', waitMs: WAIT_MS },
+    { ...ports, askNameServer: async (address) => askNameServer(world, address) },
+  )
 }
 
 function portsOf(session: Session, lines: string[], warnings: Advice[]): DeploymentPorts {

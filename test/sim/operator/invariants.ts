@@ -49,7 +49,7 @@ export function checkSafety(world: World): void {
 
 export function checkSuccess(world: World, { command, output }: Outcome): void {
   const { verb, directory: name, flags } = command
-  if (verb === 'pull' || verb === 'recover' || flags['dry-run'] === true) return
+  if (verb === 'pull' || verb === 'recover' || verb === 'revoke' || flags['dry-run'] === true) return
   const workspace = directory(world, name)
   const file = fileOf(workspace)
   // Every group that has served has a backup.

@@ -15,6 +15,7 @@ import {
   quorumsOf,
 } from './replication.ts'
 import type { Membership, Seat } from './world.ts'
+import { reportOf } from './revoked-keys.ts'
 
 const RECOVERY_POINT_MS_MAX = 60_000
 
@@ -36,6 +37,7 @@ export function statusOf(member: Member, all: readonly Member[], leaders: readon
     appliedIndex: commitIndex,
     recoveryPointMsMax: RECOVERY_POINT_MS_MAX,
     digests: [],
+    ...(member.config.tls && { peerTlsMode: 'required', ...reportOf(member.host) }),
     version: member.process.program.split('/')[2] ?? '',
     members: seats.map((seat) => ({
       ...addressOf(seat),

@@ -17,6 +17,7 @@ import {
   visibleOn,
   type World,
 } from './world.ts'
+import { refuses } from './revoked-keys.ts'
 
 /** A running member. */
 export interface Member {
@@ -90,6 +91,8 @@ export function peerAt(
       other.data.clusterId === from.data.clusterId &&
       other.data.fenced === undefined &&
       other.host.isCutOff === from.host.isCutOff &&
+      !refuses(from, other) &&
+      !refuses(other, from) &&
       (from.data.peers[seat.id] ?? other.data.folderId) === other.data.folderId &&
       dials(from, other, seat.peer) &&
       (isStandby(other) || dials(other, from, ownSeatAt(other)?.peer ?? from.address.peer)),

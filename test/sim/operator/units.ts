@@ -24,6 +24,7 @@ export interface MemberConfig {
   readonly data: string
   readonly members: readonly Address[]
   readonly join?: string
+  readonly tls?: { readonly cert: string }
   readonly retention?: Readonly<Record<string, number>>
 }
 

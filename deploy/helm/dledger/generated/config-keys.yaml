@@ -16,6 +16,7 @@ tls:
   key: true
   ca: true
   caKey: true
+  revoked: true
   mode: true
 peerTls:
   mode: true

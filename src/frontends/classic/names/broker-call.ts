@@ -1,6 +1,6 @@
 /** One request of a name server to a member, on a connection of its own. */
 import { connect, isIP } from 'node:net'
-import { connect as connectTls, rootCertificates } from 'node:tls'
+import { connect as connectTls, rootCertificates, TLSSocket } from 'node:tls'
 import { BrokerError, messageOf } from '../../../base/errors.ts'
 import { NAME_VALUES_BYTES_MAX } from '../../../base/limits.ts'
 import { splitEndpoint } from '../../../config/config.ts'
@@ -40,6 +40,8 @@ export function callBroker(address: string, command: Command, tls: RelayTls | un
     }
     let timer = setTimeout(() => fail('no connection in time'), CONNECT_MS_MAX)
     socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {
+      if (socket instanceof TLSSocket && tls?.revocations?.admit(socket) === false)
+        return fail('the key of its certificate is revoked')
       isSent = true
       clearTimeout(timer)
       timer = setTimeout(() => fail('no answer in time'), CALL_MS_MAX)

@@ -51,13 +51,14 @@ export function MemberCards({ groups }: { readonly groups: readonly BrokerGroupS
 }
 
 function MemberFigures({ status }: { readonly status: MemberStatus }): JSX.Element {
-  const { diskFreeBytes, diskTotalBytes, remotingConnections } = status
+  const { diskFreeBytes, diskTotalBytes, remotingConnections, revokedKeyCount = 0 } = status
   const figures = [
     [t.uptime, formatDuration(status.uptimeMs)],
     [t.memory, formatBytes(status.memoryBytes)],
     [t.applied, formatNumber(status.appliedIndex)],
     [t.version, <Text value={status.version} />],
     ...(remotingConnections === undefined ? [] : [[t.classic, formatNumber(remotingConnections)]]),
+    ...(revokedKeyCount === 0 ? [] : [[t.revokedKeys, formatNumber(revokedKeyCount)]]),
   ]
   return (
     <>

@@ -1,0 +1,159 @@
+/** Tries all short sequences of revocations, faults and deploys on a deployment with TLS, against the promises of `cert revoke`. */
+import { afterAll, expect, test } from 'vitest'
+import { createAuthority } from '../../../src/rpc/tls/authority.ts'
+import { firstFile } from './edits.ts'
+import { writersIn } from './messages.ts'
+import { membersIn } from './replication.ts'
+import { keysOn, listOn, secretsOn } from './revoked-keys.ts'
+import { interrupted, takeStep } from './step.ts'
+import { Workstation } from './workstation.ts'
+import { copyOf, emptyWorld, hostNamed, type World } from './world.ts'
+
+const CLIENT_KEY = 'c1'.repeat(32)
+const REPLACE = 'in conf replace a with g; deploy conf --without-host a'
+const STEPS = [
+  'revoke conf --target a',
+  'revoke copy --target b',
+  `revoke conf --target ${CLIENT_KEY}`,
+  `revoke copy --target ${'c2'.repeat(32)}`,
+  'power off a',
+  'power off c',
+  'repair the hardware',
+  'deploy copy',
+  'deploy copy --without-host a',
+  'pull copy',
+  'restore copy --from /backups --without-host a',
+  REPLACE,
+]
+
+const workstation = new Workstation()
+afterAll(() => workstation[Symbol.dispose]())
+
+async function deployed(...steps: string[]): Promise<World> {
+  const world = emptyWorld()
+  const { cert, key } = await createAuthority('shop', Date.UTC(2027, 0))
+  const files = {
+    'deployment.yaml': firstFile({ hosts: ['a', 'b', 'c'] }).replace('security: open', 'security: renewing'),
+    'ca.crt': cert,
+    'ca.key': key,
+    'admin.yaml': 'accessKey: admin\nsecretKey: secret-of-the-admin\ntls: true\nca: ca.crt\n',
+  }
+  world.directories['conf'] = { owner: 'production', files }
+  for (const step of ['deploy conf', 'back up', ...steps, 'copy conf to copy']) await succeed(world, step)
+  return world
+}
+
+async function succeed(world: World, step: string): Promise<void> {
+  expect((await checkedStep(world, step))?.error ?? '', step).toBe('')
+}
+
+/** The oracle. It reads only the hosts, and nothing that the command has computed. */
+async function checkedStep(world: World, step: string): ReturnType<typeof takeStep> {
+  const before = copyOf(world)
+  const served = writersIn(before).map(({ data }) => data.group)
+  const outcome = await takeStep(world, workstation, step)
+  const { verb, flags } = outcome?.command ?? {}
+  const listed = Object.values(before.hosts).flatMap(listOn)
+  for (const old of Object.values(before.hosts)) {
+    const host = hostNamed(world, old.name)
+    expect(listOn(host), `${old.name} keeps its revocations`).toEqual(expect.arrayContaining(listOn(old)))
+    const isStolen = keysOn(old).some((key) => listed.includes(key)) || flags?.target === old.name
+    if (isStolen) expect(secretsOn(host), `the stolen ${old.name} gets nothing`).toEqual(secretsOn(old))
+  }
+  if (verb === 'deploy' && outcome?.status === 'done')
+    for (const host of Object.values(world.hosts).filter(({ name }) => !(name in before.hosts)))
+      expect(listOn(host), 'a new host has every revocation').toEqual(expect.arrayContaining(listed))
+  if (verb !== 'revoke') return outcome
+  if (!step.includes('power cut'))
+    expect(writersIn(world).map(({ data }) => data.group), 'no group loses its majority').toEqual(
+      expect.arrayContaining(outcome?.status === 'killed' ? [] : served),
+    )
+  expect(outcome?.points.filter((point) => /: (?:stop|start)/.test(point))).toEqual([])
+  if (outcome?.status !== 'done') return outcome
+  const target = flags?.target ?? ''
+  const stolen = target in before.hosts ? keysOn(hostNamed(before, target)) : [target]
+  const revoked = Object.values(world.hosts).flatMap(listOn)
+  for (const { host } of membersIn(world).filter((one) => !keysOn(one.host).some((key) => revoked.includes(key))))
+    expect(listOn(host), `${host.name} refuses the key`).toEqual(expect.arrayContaining(stolen))
+  for (const { followers } of writersIn(world)) expect(followers.map(({ host }) => host.name)).not.toContain(target)
+  return outcome
+}
+
+async function explore(world: World, steps: readonly string[], depth: number): Promise<void> {
+  for (const step of depth === 0 ? [] : STEPS.filter((one) => !steps.includes(one))) {
+    const fork = copyOf(world)
+    await checkedStep(fork, step).catch((cause: unknown) => {
+      throw new Error([...steps, step].join('\n'), { cause })
+    })
+    await explore(fork, [...steps, step], depth - 1)
+  }
+}
+
+test('no sequence of three steps breaks a promise', async () => {
+  await explore(await deployed(), [], 3)
+})
+
+test('an interrupted revocation of the leader is finished by its repeat, in two groups', async () => {
+  const world = await deployed('in conf add g1; deploy conf')
+  const step = 'revoke conf --target a'
+  const { points = [], error } = (await checkedStep(copyOf(world), step)) ?? {}
+  expect([error, points.length > 0]).toEqual(['', true])
+  for (const before of points) {
+    for (const kind of ['killed', 'power cut'] as const) {
+      const fork = copyOf(world)
+      await checkedStep(fork, interrupted(step, { kind, before }))
+      await succeed(fork, `repair the hardware; ${step}`)
+    }
+  }
+})
+
+test.each([
+  ['power off c', /majority: g0 needs 2 of its 3 voters, but a has a revoked key, and c is down/],
+  ['revoke conf --target b', /a has a revoked key, and b has a revoked key/],
+])('a revocation is refused after: %s', async (step, error) => {
+  const world = await deployed(step)
+  expect((await checkedStep(world, 'revoke conf --target a'))?.error).toMatch(error)
+})
+
+test('a key that two hosts share counts for both', async () => {
+  const world = await deployed()
+  const path = '/etc/dledger/secrets/member.crt'
+  const { files } = world.directories['conf']
+  files['b/member.crt'] = world.hosts['b'].files[path] = world.hosts['a'].files[path]
+  expect((await checkedStep(world, 'revoke conf --target a'))?.error).toMatch(/cut off a majority/)
+})
+
+test('the command names a host that is down, and a stale directory completes the revocation', async () => {
+  const world = await deployed('power off c')
+  const outcome = await checkedStep(world, `revoke conf --target ${CLIENT_KEY}`)
+  expect(outcome?.error).toMatch(/c did not get the list.*member 3 of g0 .* does not answer.*name server c:/s)
+  await succeed(world, 'power on c; deploy copy')
+  expect(listOn(world.hosts['c'])).toEqual([CLIENT_KEY])
+  await succeed(world, 'pull fresh --host b')
+  for (const name of ['copy', 'fresh'])
+    expect(world.directories[name].files['revoked-keys.txt']).toContain(CLIENT_KEY)
+})
+
+test('the printed advice replaces a revoked host, which stays revoked for an older directory', async () => {
+  const world = await deployed()
+  const outcome = await checkedStep(world, 'revoke conf --target a')
+  expect(outcome?.output).toMatch(/the CA's key was on a.*secrets of all users.*--without-host a/s)
+  expect((await checkedStep(world, 'deploy copy'))?.error).toMatch(/member.crt on a is revoked/)
+  await succeed(world, REPLACE)
+  expect(writersIn(world)[0].followers.map(({ host }) => host.name).toSorted()).toEqual(['b', 'c', 'g'])
+  await succeed(world, 'revoke conf --target a')
+  await succeed(world, `revoke copy --target ${CLIENT_KEY}`)
+  expect(listOn(world.hosts['g'])).toHaveLength(3)
+})
+
+test('a reinstalled host gets new keys once its certificates are deleted in the directory', async () => {
+  const world = await deployed('revoke conf --target a')
+  const stolen = keysOn(world.hosts['a'])
+  await takeStep(world, workstation, 'reinstall a')
+  expect((await checkedStep(world, 'deploy conf'))?.error).toMatch(/is revoked/)
+  const { files } = world.directories['conf']
+  for (const name of Object.keys(files).filter((one) => /^a\/.*\.crt$/.test(one))) delete files[name]
+  await succeed(world, 'deploy conf')
+  expect(keysOn(world.hosts['a']).filter((key) => !stolen.includes(key))).toHaveLength(2)
+  expect(listOn(world.hosts['a'])).toEqual(stolen.toSorted())
+})
