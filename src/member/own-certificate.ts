@@ -27,8 +27,11 @@ export class MemberTls {
   /** Checks configured files before the member touches its data directory. Rejects with CONFIG_INVALID. */
   static async open(config: BrokerConfig, clock: Clock, logger: Logger): Promise<MemberTls> {
     const tls = new MemberTls(config, clock, logger.child({ part: 'tls' }))
-    const applyRevocations = await tls.revocations.prepare(config.tls)
     if (config.tls?.cert !== undefined) await tls.start()
+    const applyRevocations = await tls.revocations.prepare(config.tls).catch(async (error: unknown) => {
+      await tls.close()
+      throw error
+    })
     applyRevocations()
     return tls
   }

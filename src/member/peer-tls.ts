@@ -18,7 +18,11 @@ export class MemberPeerTls {
   #listener: () => void = () => undefined
 
   /** `certificates` may be started later. */
-  constructor({ cluster, group, peerTls }: BrokerConfig, certificates: CertificateSource, revocations?: Revocations) {
+  constructor(
+    { cluster, group, peerTls }: BrokerConfig,
+    certificates: CertificateSource,
+    revocations?: Revocations,
+  ) {
     this.#revocations = revocations
     this.#group = { cluster, group }
     this.#certificates = certificates
@@ -75,8 +79,9 @@ export class MemberPeerTls {
             mode,
             credentials: { cert, key, ca },
             names,
-            certificateFault: (one, group = rule.group) => this.#revocations?.faultOf(one.raw) ?? memberCertificateFault(one, { ...rule, group }),
- revocations: this.#revocations,
+            certificateFault: (one, group = rule.group) =>
+              this.#revocations?.faultOf(one.raw) ?? memberCertificateFault(one, { ...rule, group }),
+            revocations: this.#revocations,
           }
     this.#listener()
   }

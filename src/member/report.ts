@@ -70,7 +70,12 @@ export function memberFacts(parts: MemberParts): MemberFacts {
         : []),
     ],
     nameServerFailures: parts.nameServerFailures.current,
-    securityModes: { peerTlsMode: tls.peers.mode, clientTlsMode: tls.mode, authMode: access.mode, ...tls.revocations.report },
+    securityModes: {
+      peerTlsMode: tls.peers.mode,
+      clientTlsMode: tls.mode,
+      authMode: access.mode,
+      ...tls.revocations.report,
+    },
     peerTls: link.transport,
     peerLinks: link.transport.links,
     firstUser: parts.memberAccess.firstUser,

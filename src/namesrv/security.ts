@@ -65,7 +65,11 @@ export class NameServerSecurity implements RegistrationGuard {
    * settings: a client that has accepted its self-signed certificate verifies no server.
    */
   get relayTls(): RelayTls {
-    return { ca: this.#holder?.current.ca, verifies: this.#holder !== undefined || this.#hasCa, revocations: this.#revocations }
+    return {
+      ca: this.#holder?.current.ca,
+      verifies: this.#holder !== undefined || this.#hasCa,
+      revocations: this.#revocations,
+    }
   }
 
   get revocationReport(): RevocationReport {
@@ -83,10 +87,13 @@ export class NameServerSecurity implements RegistrationGuard {
 
   /** Loads the files of `config`, and returns the step that applies it. Rejects with CONFIG_INVALID. */
   async prepare(config: SecurityConfig): Promise<() => void> {
-    const applyRevocations = await this.#revocations.prepare(config.tls)
     const origin = certificateOrigin(config)
     const holder = origin && new CertificateHolder(origin, this.#clock, this.#logger.child({ part: 'tls' }))
     await holder?.start()
+    const applyRevocations = await this.#revocations.prepare(config.tls).catch(async (error: unknown) => {
+      await holder?.close()
+      throw error
+    })
     return () => {
       applyRevocations()
       void this.#holder?.close()

@@ -63,9 +63,9 @@ export function channelSecurity(
   return {
     credentials: ChannelCredentials.createFromSecureContext(tls.context ?? secureContextOf(tls), {
       checkServerIdentity: (_sent, certificate) => {
- const fault = tls.faultOf?.(certificate.raw)
- return fault === undefined ? checkServerIdentity(name, certificate) : new Error(fault)
-},
+        const fault = tls.faultOf?.(certificate.raw)
+        return fault === undefined ? checkServerIdentity(name, certificate) : new Error(fault)
+      },
     }),
     options: { 'grpc.ssl_target_name_override': isIP(name) === 0 ? name : NO_SERVER_NAME },
   }

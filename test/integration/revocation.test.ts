@@ -20,7 +20,15 @@ import { TlsDirectory } from '../rpc/tls/tls-directory.ts'
 import { cli } from './programs.ts'
 
 const HOSTS = ['127.0.0.2', '127.0.0.3', '127.0.0.4']
-const PORT_FLAGS = ['port', 'remoting-port', 'peer-port', 'metrics-port', 'namesrv-port', 'mqtt-port', 'amqp-port']
+const PORT_FLAGS = [
+  'port',
+  'remoting-port',
+  'peer-port',
+  'metrics-port',
+  'namesrv-port',
+  'mqtt-port',
+  'amqp-port',
+]
 
 function localPorts(directory: TlsDirectory, lines: string[]): RevokePorts {
   const agent: Partial<HostAgent> = {
@@ -101,12 +109,19 @@ test('a revoked key loses its connections on every port, and a bad list never le
     const [survivor = ''] = HOSTS.filter((host) => host !== leader)
     expect(await run(leader)).toMatchObject({ revokedKeyCount: 3 })
     expect(lines.join('\n')).toContain(`the CA's key was on ${leader}`)
-    expect(existsSync(directory.file(`${leader}/revoked-keys.txt`)) && directory.read(`${leader}/revoked-keys.txt`)).toMatch(/^#.*\n\w+\n$/)
+    expect(
+      existsSync(directory.file(`${leader}/revoked-keys.txt`)) &&
+        directory.read(`${leader}/revoked-keys.txt`),
+    ).toMatch(/^#.*\n\w+\n$/)
     await expect(run(survivor)).rejects.toThrow('would cut off a majority')
     await expect
       .poll(() => directory.read(`${survivor}.log`), WAIT)
-      .toMatch(/key of the certificate is revoked.*cannot register with the name server|cannot register with the name server.*is revoked/)
-    await expect.poll(() => directory.read(`${leader}.log`), WAIT).toMatch(/refuses this member's certificate/)
+      .toMatch(
+        /key of the certificate is revoked.*cannot register with the name server|cannot register with the name server.*is revoked/,
+      )
+    await expect
+      .poll(() => directory.read(`${leader}.log`), WAIT)
+      .toMatch(/refuses this member's certificate/)
     expect(await admin('topic', 'create', 'orders')).toMatchObject({ code: 0 })
 
     const list = directory.file(`${survivor}/revoked-keys.txt`)
@@ -116,7 +131,10 @@ test('a revoked key loses its connections on every port, and a bad list never le
     rmSync(list)
     await expect.poll(status, SLOW_WAIT).toMatch(/revoked keys is not reloaded.*cannot be read/s)
     expect(await status()).toMatch(/Security of members \d, \d: .*revoked keys 3/)
-    for (const [command, file] of [['broker', 'member'], ['namesrv', 'namesrv']])
+    for (const [command, file] of [
+      ['broker', 'member'],
+      ['namesrv', 'namesrv'],
+    ])
       await expect(dledger(`${command} -c ${survivor}/${file}.yaml`)).rejects.toMatchObject({
         code: 78,
         stderr: expect.stringContaining('tls.revoked'),

@@ -25,11 +25,10 @@ export function addRevokeCommand(cert: Command): void {
     .argument('<TARGET>', 'a host of the deployment, a certificate file, or the SHA-256 of a public key')
     .option('--dir <DIR>', 'output directory of init; its hosts get the list')
     .addOption(
-      new Option('--file <FILE>', 'only add the key to this list, without any check of the servers').conflicts([
-        'dir',
-        'ssh',
-        'dryRun',
-      ]),
+      new Option(
+        '--file <FILE>',
+        'only add the key to this list, without any check of the servers',
+      ).conflicts(['dir', 'ssh', 'dryRun']),
     )
     .option('--dry-run', 'only print the keys, and check that every group keeps its majority')
     .option(

@@ -5,7 +5,13 @@ import { join } from 'node:path'
 import { readConfigText } from '../../config/config-text.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
 import { altNameOf } from '../../rpc/tls/authority.ts'
-import { directoryOf, type HostSet, type HostFile, memberStemOf, SECRET_FILES } from '../deployment/host-set.ts'
+import {
+  directoryOf,
+  type HostSet,
+  type HostFile,
+  memberStemOf,
+  SECRET_FILES,
+} from '../deployment/host-set.ts'
 import { hostFiles, secretPath } from '../deployment/host-files.ts'
 import { firstUserText, furtherNames, Secrets } from '../deployment/secrets.ts'
 import type { HostFacts } from './observe.ts'
@@ -71,7 +77,8 @@ export async function neededSecrets(
       ![host, ...furtherNames(set, groups, tlsNames)].every((name) => hasName(certificate, name))
     )
   })
-  for (const server of servers) checkNotRevoked(host, `${server.stem}.crt`, stale.includes(server), facts, options)
+  for (const server of servers)
+    checkNotRevoked(host, `${server.stem}.crt`, stale.includes(server), facts, options)
   const isMissing = (name: string): boolean => !files.has(secretPath(name))
   const names = [
     ...(set.security === 'renewing' && (renewsAll || isMissing(SECRET_FILES.caKey))
@@ -83,7 +90,11 @@ export async function neededSecrets(
   const text = authorities.join('')
   const bundle: HostFile[] =
     text === trusted.join('') ? [] : [{ path: secretPath(SECRET_FILES.ca), text, access: 'public' }]
-  const copied = [...neededRevokedFiles(options.revoked, facts), ...bundle, ...neededFirstUser(facts, options)]
+  const copied = [
+    ...neededRevokedFiles(options.revoked, facts),
+    ...bundle,
+    ...neededFirstUser(facts, options),
+  ]
   if (names.length === 0) return copied
   if (!existsSync(join(directory, SECRET_FILES.caKey)))
     refuseInput(`${host} needs ${names.join(', ')}: put ${SECRET_FILES.caKey} into ${directory}`)
@@ -111,7 +122,10 @@ function checkNotRevoked(
 ): void {
   if (revoked.size === 0) return
   const copy = join(directory, directoryOf(host), name)
-  const texts = [files.get(secretPath(name)), isIssuing && existsSync(copy) ? readConfigText(copy, 'certificate') : '']
+  const texts = [
+    files.get(secretPath(name)),
+    isIssuing && existsSync(copy) ? readConfigText(copy, 'certificate') : '',
+  ]
   if (texts.flatMap((text) => certificatesIn(text).slice(0, 1)).some((one) => revoked.has(keyHashOf(one))))
     refuseInput(
       `the key of ${name} on ${host} is revoked. Replace the host, or leave it out with --without-host ${host}. To give it new keys after you have reinstalled it, delete the .crt files in ${join(directory, directoryOf(host))}.`,

@@ -41,7 +41,9 @@ export function keysIn(path: string): HostKeys {
 
 export function installedKeys({ files }: HostFacts): HostKeys {
   const prefix = `${SECRETS_DIRECTORY}/`
-  const names = [...files.keys()].flatMap((path) => (path.startsWith(prefix) ? path.slice(prefix.length) : []))
+  const names = [...files.keys()].flatMap((path) =>
+    path.startsWith(prefix) ? path.slice(prefix.length) : [],
+  )
   return keysOf(names, (name) => files.get(prefix + name))
 }
 

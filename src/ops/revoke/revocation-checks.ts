@@ -86,7 +86,8 @@ function memberFault(
   const fault = listFault(status, digest)
   if (fault !== undefined) return fault
   if (revoked.length === 0) return undefined
-  if (status.peerTlsMode !== 'required') return 'accepts peers without a certificate: set peerTls.mode to required'
+  if (status.peerTlsMode !== 'required')
+    return 'accepts peers without a certificate: set peerTls.mode to required'
   const peer = revoked.find(({ id }) => isConnected(status, id))
   return (
     peer &&

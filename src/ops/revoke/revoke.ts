@@ -95,7 +95,8 @@ export async function revoke(request: RevokeRequest, ports: RevokePorts): Promis
   const cluster = withoutReplaced(connected, claim.proposed.replacedClusterIds)
   const run: Run = { request, ports, claim, cluster, security, keys, cut: { all, fresh } }
   await checkMajorities(run)
-  for (const key of stolen.keys) ports.operator.report(`${dryRun ? 'Would revoke' : 'Revoking'} the key ${key}.`)
+  for (const key of stolen.keys)
+    ports.operator.report(`${dryRun ? 'Would revoke' : 'Revoking'} the key ${key}.`)
   for (const line of stolen.hosts.flatMap((host) => exposureOf(opened, host))) ports.operator.note(line)
   if (stolen.hosts.length === 0)
     ports.operator.note(
@@ -150,7 +151,9 @@ function checkCurrent(directory: string, { facts }: Claim, saved: (host: string)
 /** The command signs its calls, so it must not talk to a server with a revoked key. */
 function refusing(security: ClientSecurity, keys: RevokedKeys): ClientSecurity {
   const faultOf = (certificate: Buffer): string | undefined =>
-    keys.has(keyHashOf(new X509Certificate(certificate))) ? 'the key of the certificate is revoked' : undefined
+    keys.has(keyHashOf(new X509Certificate(certificate)))
+      ? 'the key of the certificate is revoked'
+      : undefined
   return { ...security, tls: { ...security.tls, faultOf } }
 }
 
@@ -177,7 +180,9 @@ async function install({ claim, keys, cut, ports }: Run): Promise<string[]> {
       const files = neededRevokedFiles(keys, facts).map((file) => ({ ...file, before: undefined }))
       if (files.length === 0) continue
       const unchanged = { program: undefined, restarts: [], enables: [], interrupts: [] }
-      const result = await probe(host, () => claim.agent.run({ type: 'update', host, set, files, ...unchanged }))
+      const result = await probe(host, () =>
+        claim.agent.run({ type: 'update', host, set, files, ...unchanged }),
+      )
       if (result.type === 'answers') ports.operator.report(`${host}: installed ${REVOKED_FILE}`)
       else faults.push(`${host} did not get the list: ${result.reason}`)
     }

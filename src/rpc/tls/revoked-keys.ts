@@ -49,7 +49,9 @@ export function revokedKeysText(keys: RevokedKeys): string {
 
 /** Identifies a set, so that a server can report which list it has loaded. */
 export function revokedKeysDigest(keys: RevokedKeys): string {
-  return createHash('sha256').update([...keys].sort().join('')).digest('hex')
+  return createHash('sha256')
+    .update([...keys].sort().join(''))
+    .digest('hex')
 }
 
 function entriesIn(text: string): string[] {

@@ -118,6 +118,7 @@ test('a certificate is issued only for a new name or before its expiry, and a fo
   const needed = async (changes = {}) =>
     (
       await neededSecrets(set, 'a', hosts.get('a'), {
+        revoked: new Set(),
         directory,
         tlsNames: [],
         nowMs: Date.now(),

@@ -188,7 +188,12 @@ describe('certificates', () => {
       if (text === undefined) files.delete(secretPath(name))
       else files.set(secretPath(name), text)
     const all = { directory, tlsNames: [], nowMs: NOW_MS, administrator, ...options }
-    const secrets = await neededSecrets({ ...SET, ...set }, HOST, { files, firstUserHash, ...facts }, all)
+    const secrets = await neededSecrets(
+      { ...SET, ...set },
+      HOST,
+      { files, firstUserHash, ...facts },
+      { ...all, revoked: new Set() },
+    )
     return secrets.map(({ path }) => basename(path))
   }
 

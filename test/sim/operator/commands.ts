@@ -100,7 +100,9 @@ export async function runCommand(
         ? runSwitch(session, command.flags.to ?? '')
         : command.verb === 'recover'
           ? runRecovery(session, command.flags)
-          : command.verb === 'revoke' ? runRevoke(command, path, session, portsOf(session, lines, warnings)) : start(command, path, portsOf(session, lines, warnings))
+          : command.verb === 'revoke'
+            ? runRevoke(command, path, session, portsOf(session, lines, warnings))
+            : start(command, path, portsOf(session, lines, warnings))
       ).then(
         () => ['done', undefined] as const,
         (cause: unknown) => {
@@ -151,7 +153,12 @@ async function start({ verb, flags }: Command, directory: string, ports: Deploym
   return undefined
 }
 
-function runRevoke({ flags }: Command, directory: string, { world }: Session, ports: DeploymentPorts): Promise<unknown> {
+function runRevoke(
+  { flags }: Command,
+  directory: string,
+  { world }: Session,
+  ports: DeploymentPorts,
+): Promise<unknown> {
   return revoke(
     { directory, target: flags.target ?? '', waitMs: WAIT_MS },
     { ...ports, askNameServer: async (address) => askNameServer(world, address) },

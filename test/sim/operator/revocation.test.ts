@@ -65,17 +65,21 @@ async function checkedStep(world: World, step: string): ReturnType<typeof takeSt
       expect(listOn(host), 'a new host has every revocation').toEqual(expect.arrayContaining(listed))
   if (verb !== 'revoke') return outcome
   if (!step.includes('power cut'))
-    expect(writersIn(world).map(({ data }) => data.group), 'no group loses its majority').toEqual(
-      expect.arrayContaining(outcome?.status === 'killed' ? [] : served),
-    )
+    expect(
+      writersIn(world).map(({ data }) => data.group),
+      'no group loses its majority',
+    ).toEqual(expect.arrayContaining(outcome?.status === 'killed' ? [] : served))
   expect(outcome?.points.filter((point) => /: (?:stop|start)/.test(point))).toEqual([])
   if (outcome?.status !== 'done') return outcome
   const target = flags?.target ?? ''
   const stolen = target in before.hosts ? keysOn(hostNamed(before, target)) : [target]
   const revoked = Object.values(world.hosts).flatMap(listOn)
-  for (const { host } of membersIn(world).filter((one) => !keysOn(one.host).some((key) => revoked.includes(key))))
+  for (const { host } of membersIn(world).filter(
+    (one) => !keysOn(one.host).some((key) => revoked.includes(key)),
+  ))
     expect(listOn(host), `${host.name} refuses the key`).toEqual(expect.arrayContaining(stolen))
-  for (const { followers } of writersIn(world)) expect(followers.map(({ host }) => host.name)).not.toContain(target)
+  for (const { followers } of writersIn(world))
+    expect(followers.map(({ host }) => host.name)).not.toContain(target)
   return outcome
 }
 
@@ -140,7 +144,11 @@ test('the printed advice replaces a revoked host, which stays revoked for an old
   expect(outcome?.output).toMatch(/the CA's key was on a.*secrets of all users.*--without-host a/s)
   expect((await checkedStep(world, 'deploy copy'))?.error).toMatch(/member.crt on a is revoked/)
   await succeed(world, REPLACE)
-  expect(writersIn(world)[0].followers.map(({ host }) => host.name).toSorted()).toEqual(['b', 'c', 'g'])
+  expect(
+    writersIn(world)[0]
+      .followers.map(({ host }) => host.name)
+      .toSorted(),
+  ).toEqual(['b', 'c', 'g'])
   await succeed(world, 'revoke conf --target a')
   await succeed(world, `revoke copy --target ${CLIENT_KEY}`)
   expect(listOn(world.hosts['g'])).toHaveLength(3)
