@@ -75,6 +75,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
       clientTlsMode: tls.mode,
       authMode: access.mode,
       metricsAuth: parts.memberAccess.guardsMetrics,
+      ...tls.revocations.report,
     },
     peerTls: link.transport,
     peerLinks: link.transport.links,
@@ -83,6 +84,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
       ...problemsWith('other', [
         ...parts.memberAccess.notes(),
         ...tls.certificates.warnings,
+        ...tls.revocations.warnings,
         ...tls.peers.portNotes(config.listen.peer, access.mode),
         ...parts.nameServers.securityNotes,
       ]),

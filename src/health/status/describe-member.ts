@@ -91,6 +91,8 @@ export interface MemberFacts extends MembershipFacts {
     readonly clientTlsMode: TlsMode
     readonly authMode: AuthMode
     readonly metricsAuth?: boolean
+    readonly revokedKeyCount?: number
+    readonly revokedKeysDigest?: string
   }
   /** Notes that do not affect the verdict. Members that report the same sentence are listed together. */
   readonly securityNotes: readonly Problem[]
