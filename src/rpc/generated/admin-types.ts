@@ -270,6 +270,9 @@ export interface MemberStatus {
   readonly authMode?: string
   /** The value of metrics.auth that is in effect. Absent from a member of an older version. */
   readonly metricsAuth?: boolean
+  /** The size of the loaded list of revoked keys, and a hash that is equal for equal lists. Absent from an older version. */
+  readonly revokedKeyCount?: number
+  readonly revokedKeysDigest?: string
   /** The broker groups of the cluster, this one included. Empty unless the group has joined a cluster. */
   readonly brokerGroups: readonly RecordedGroup[]
   /** Only from the leader of a group that has joined. */
