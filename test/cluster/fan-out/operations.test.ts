@@ -261,7 +261,7 @@ test('only the broker groups that hold the parent topic bind a group, and none g
   for (const [DescribeTopic, reason] of [
     ['TOPIC_NOT_FOUND', 'does not exist'],
     [{ summary: { messageType: 1 } }, 'not of type LITE'],
-    ['NO_LEADER', 'NO_LEADER'],
+    ['NO_LEADER', 'has no leader'],
   ] as const) {
     const refused = world(other, { ...other, DescribeTopic })
     await expect(createGroup(refused.cluster, request)).rejects.toThrow(reason)
