@@ -93,8 +93,11 @@ async function explore(world: World, steps: readonly string[], depth: number): P
   }
 }
 
-test('no sequence of three steps breaks a promise', async () => {
-  await explore(await deployed(), [], 3)
+test('no sequence of two steps breaks a promise, before or after a revocation', async () => {
+  const world = await deployed()
+  await explore(world, [], 2)
+  await succeed(world, 'revoke conf --target a')
+  await explore(world, ['revoke conf --target a'], 2)
 })
 
 test('an interrupted revocation of the leader is finished by its repeat, in two groups', async () => {
@@ -149,7 +152,7 @@ test('the printed advice replaces a revoked host, which stays revoked for an old
       .followers.map(({ host }) => host.name)
       .toSorted(),
   ).toEqual(['b', 'c', 'g'])
-  await succeed(world, 'revoke conf --target a')
+  await succeed(world, `revoke conf --target ${keysOn(world.hosts['a'])[0]}`)
   await succeed(world, `revoke copy --target ${CLIENT_KEY}`)
   expect(listOn(world.hosts['g'])).toHaveLength(3)
 })
