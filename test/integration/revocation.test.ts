@@ -1,7 +1,7 @@
 /** `cert revoke` on three members and name servers that run the files of `init`. Only ssh is replaced, by local files. */
 import { type ChildProcess, execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { connect, type TLSSocket } from 'node:tls'
 import { promisify } from 'node:util'
@@ -57,7 +57,16 @@ test('a revoked key loses its connections on every port, and a bad list never le
     promisify(execFile)(process.execPath, [PROGRAM, ...command.split(' ')], { cwd: directory.path })
   const ports = await serverPorts(PORT_FLAGS.length)
   const flags = PORT_FLAGS.map((flag, at) => `--${flag} ${ports[at]}`).join(' ')
-  await dledger(`init --hosts ${HOSTS.join()} --out conf --mqtt --amqp ${flags}`)
+  await dledger(`init --hosts vm0,vm1,vm2 --tls-names ${HOSTS.join()} --out conf --mqtt --amqp ${flags}`)
+  // `init` is for separate machines, so the test moves its hosts to loopback addresses.
+  for (const [at, host] of HOSTS.entries())
+    renameSync(directory.file(`conf/vm${at}`), directory.file(`conf/${host}`))
+  const configs = HOSTS.flatMap((host) => [`${host}/member.yaml`, `${host}/namesrv.yaml`])
+  for (const name of ['deployment.yaml', 'admin.yaml', ...configs].map((one) => `conf/${one}`))
+    directory.write(
+      name,
+      directory.read(name).replace(/\bvm(\d)\b/g, (_, at) => HOSTS[at]),
+    )
   await dledger('cert client --ca conf/ca.crt --name billing --out billing')
   await dledger('cert client --ca conf/ca.crt --name shipping --out shipping')
   const admin = (...args: string[]) => cli(...args, '--profile', directory.file('conf/admin.yaml'))
