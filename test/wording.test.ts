@@ -5,6 +5,7 @@ import { filesBelow, textOf } from './support/tree.ts'
 /** The files that may read sentences, and whose sentences they read. */
 const READERS: Readonly<Record<string, string>> = {
   'config/json-reader.ts': 'V8',
+  'cli/help/option-hint.ts': 'commander',
   'base/text/legacy-text.ts': 'older members and stored fences',
   'backup/storage/s3-client.ts': 'OpenSSL',
   'client/errors/access-failure.ts': 'OpenSSL and grpc-js',
