@@ -84,7 +84,12 @@ async function fill(endpoint: string): Promise<void> {
     while (left > 0) {
       const count = Math.min(left, FILL_BATCH)
       left -= count
-      await send(client, FLOODED, FLOOD, new Array<string>(count).fill('x'.repeat(100)))
+      await send(
+        client,
+        FLOODED,
+        FLOOD,
+        Array.from({ length: count }, () => 'x'.repeat(100)),
+      )
     }
   }
   await Promise.all(Array.from({ length: FILL_SENDERS }, sendAll)).finally(() => client.close())

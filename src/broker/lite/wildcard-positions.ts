@@ -20,7 +20,7 @@ export class WildcardPositions extends LeaderJob {
       // A deletion in steps removes positions before it ends the binding.
       isDue: () => view.bulkOperation === undefined && view.incompleteWildcards().next().done !== true,
       round: async () => {
-        for (const groupId of [...view.incompleteWildcards()]) await lite.completeBinding(groupId)
+        for (const groupId of Array.from(view.incompleteWildcards())) await lite.completeBinding(groupId)
       },
     })
   }

@@ -87,9 +87,11 @@ export class TlsAcceptor {
     const options = { ...tls.credentials, ...PROTOCOL, requestCert: true, rejectUnauthorized: false }
     this.#server = createServer(options, (socket) => {
       const secured = this.#pending.get(endsOf(socket))
-      if (secured === undefined) return void socket.destroy()
-      tls.revocations?.watch(socket)
-      secured(socket)
+      if (secured === undefined) socket.destroy()
+      else {
+        tls.revocations?.watch(socket)
+        secured(socket)
+      }
     })
     this.#server.on('tlsClientError', (error, socket) => {
       failed(socket.remoteAddress, tlsErrorText(error))

@@ -66,7 +66,7 @@ export function planImport(files: readonly Metadata[], catalog: Catalog): Import
   const parents = new Set(
     [...catalog.topics, ...created]
       .filter(({ messageType }) => messageType === MESSAGE_TYPE_LITE)
-      .map(({ name }) => name),
+      .flatMap(({ name }) => name ?? []),
   )
   return [
     ...topicSteps,

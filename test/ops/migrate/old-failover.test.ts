@@ -31,7 +31,11 @@ async function cluster(listed: Record<string, Record<number, string>>) {
   })
   const address = { nameServers: [nameServer], cluster: undefined, security: {} }
   const read: string[] = []
-  const run = (pass: (old: OldCluster) => unknown, onProgress = (_: string) => {}, electionMsMax?: number) =>
+  const run = (
+    pass: (old: OldCluster) => unknown,
+    onProgress: (text: string) => void = () => {},
+    electionMsMax?: number,
+  ) =>
     withStableMasters(
       address,
       onProgress,
