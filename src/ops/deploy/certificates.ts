@@ -77,8 +77,7 @@ export async function neededSecrets(
       ![host, ...furtherNames(set, groups, tlsNames)].every((name) => hasName(certificate, name))
     )
   })
-  for (const server of servers)
-    checkNotRevoked(host, `${server.stem}.crt`, stale.includes(server), facts, options)
+  for (const { stem } of servers) checkNotRevoked(host, `${stem}.crt`, facts, options)
   const isMissing = (name: string): boolean => !files.has(secretPath(name))
   const names = [
     ...(set.security === 'renewing' && (renewsAll || isMissing(SECRET_FILES.caKey))
@@ -112,20 +111,16 @@ export async function neededSecrets(
   return [...copied, ...issued]
 }
 
-/** A stolen host gets no new key. It can delete its own certificate, so the directory's copy counts too. */
+/** A stolen host gets no secret. It can delete or replace its own certificate, so the directory's copy counts too. */
 function checkNotRevoked(
   host: string,
   name: string,
-  isIssuing: boolean,
   { files }: HostFacts,
   { directory, revoked }: CertificateOptions,
 ): void {
   if (revoked.size === 0) return
   const copy = join(directory, directoryOf(host), name)
-  const texts = [
-    files.get(secretPath(name)),
-    isIssuing && existsSync(copy) ? readConfigText(copy, 'certificate') : '',
-  ]
+  const texts = [files.get(secretPath(name)), existsSync(copy) ? readConfigText(copy, 'certificate') : '']
   if (texts.flatMap((text) => certificatesIn(text).slice(0, 1)).some((one) => revoked.has(keyHashOf(one))))
     refuseInput(
       `the key of ${name} on ${host} is revoked. Replace the host, or leave it out with --without-host ${host}. To give it new keys after you have reinstalled it, delete the .crt files in ${join(directory, directoryOf(host))}.`,

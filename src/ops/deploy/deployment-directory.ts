@@ -1,4 +1,5 @@
 /** Keeps the directory of a deployment current, for the tools that read the addresses and the hosts' files there. */
+import { X509Certificate } from 'node:crypto'
 import {
   closeSync,
   existsSync,
@@ -24,10 +25,18 @@ import {
 } from '../deployment/host-set.ts'
 import { configurationFiles, NAMESRV_PATHS, secretPath } from '../deployment/host-files.ts'
 import { installScript } from '../deployment/install-script.ts'
-import { REVOKED_FILE, REVOKED_MARKER_FILE } from '../../rpc/tls/revoked-keys.ts'
+import {
+  keyHashOf,
+  REVOKED_FILE,
+  REVOKED_MARKER_FILE,
+  salvageRevokedKeys,
+} from '../../rpc/tls/revoked-keys.ts'
 
 /** No host name can equal it, because host names are in lower case. */
 export const RETIRED_DIRECTORY = 'RETIRED'
+/** In a host's directory: the hashes of its earlier keys, whose certificates stay valid until they expire. */
+const FORMER_KEYS_FILE = 'former-keys.txt'
+export const SERVER_CERTIFICATE = /^(?:member.*|namesrv)\.crt$/
 
 /** `secrets`: by host, those that were just issued. */
 export function refreshDirectory(
@@ -68,6 +77,34 @@ export function replaceFile(path: string, text: string, mode: number): void {
   }
 }
 
+/** The keys that `deploy` or `pull` has replaced or deleted in a host's directory. */
+export function formerKeysIn(hostDirectory: string): string[] {
+  return [...salvageRevokedKeys(textIn(hostDirectory, FORMER_KEYS_FILE))]
+}
+
+/** Records the key of a server's certificate that `next` is about to replace. */
+function keepFormerKey(hostDirectory: string, name: string, next: string): void {
+  if (!SERVER_CERTIFICATE.test(name)) return
+  const key = keyOf(textIn(hostDirectory, name))
+  if (key === undefined || key === keyOf(next)) return
+  const keys = new Set([...formerKeysIn(hostDirectory), key])
+  replaceFile(join(hostDirectory, FORMER_KEYS_FILE), `${[...keys].join('\n')}\n`, 0o644)
+}
+
+/** `undefined` for a missing or damaged certificate. */
+function keyOf(pem: string): string | undefined {
+  try {
+    return keyHashOf(new X509Certificate(pem))
+  } catch {
+    return undefined
+  }
+}
+
+function textIn(directory: string, name: string): string {
+  const path = join(directory, name)
+  return existsSync(path) ? readFileSync(path, 'utf8') : ''
+}
+
 /** The list of revoked keys is kept once for all hosts, so that an old install script cannot shorten a host's list. */
 function isOwn({ path }: HostFile): boolean {
   return ![REVOKED_FILE, REVOKED_MARKER_FILE].includes(basename(path))
@@ -82,6 +119,8 @@ function refreshHost(
 ): void {
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   const files = configurationFiles(set, host)
+  for (const { path, text } of secrets) keepFormerKey(directory, basename(path), text)
+  if (set.nameServers?.length === 0) keepFormerKey(directory, 'namesrv.crt', '')
   for (const { path, text, access } of [...files, ...secrets.filter(isOwn)])
     write(join(directory, basename(path)), text, access === 'public' ? 0o644 : 0o600)
   if (set.nameServers?.length === 0)

@@ -3,11 +3,11 @@ import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { readConfigText } from '../../config/config-text.ts'
 import { parseCertificates, readPemFile } from '../../rpc/tls/pem-files.ts'
-import { isKeyHash, keyHashOf } from '../../rpc/tls/revoked-keys.ts'
+import { isKeyHash, keyHashOf, type RevokedKeys } from '../../rpc/tls/revoked-keys.ts'
 import { certificatesIn } from './certificates.ts'
-import { RETIRED_DIRECTORY } from './deployment-directory.ts'
+import { RETIRED_DIRECTORY, SERVER_CERTIFICATE } from './deployment-directory.ts'
 import type { HostFacts } from './observe.ts'
-import { directoryOf, SECRET_FILES, SECRETS_DIRECTORY } from '../deployment/host-set.ts'
+import { directoryOf, SECRETS_DIRECTORY } from '../deployment/host-set.ts'
 import { UsageError } from '../exit-codes.ts'
 
 /** By the base name of a server's certificate, the hash of its key. */
@@ -39,6 +39,12 @@ export function keysIn(path: string): HostKeys {
   return keysOf(names, (name) => readConfigText(join(path, name), 'certificate'))
 }
 
+/** Whether the directory's certificates of `host` have one of the keys. */
+export function hasRevokedKey(directory: string, host: string, revoked: RevokedKeys): boolean {
+  if (revoked.size === 0) return false
+  return [...keysIn(join(directory, directoryOf(host))).values()].some((key) => revoked.has(key))
+}
+
 export function installedKeys({ files }: HostFacts): HostKeys {
   const prefix = `${SECRETS_DIRECTORY}/`
   const names = [...files.keys()].flatMap((path) =>
@@ -50,7 +56,7 @@ export function installedKeys({ files }: HostFacts): HostKeys {
 function keysOf(names: readonly string[], read: (name: string) => string | undefined): HostKeys {
   return new Map(
     names
-      .filter((name) => name !== SECRET_FILES.ca && /^(?:member.*|namesrv)\.crt$/.test(name))
+      .filter((name) => SERVER_CERTIFICATE.test(name))
       .flatMap((name) =>
         certificatesIn(read(name))
           .slice(0, 1)

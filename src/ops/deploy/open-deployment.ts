@@ -14,6 +14,7 @@ import { adoptedText, generatedHostSet } from './adopt.ts'
 import { replaceFile } from './deployment-directory.ts'
 import type { DeploymentPorts } from './deployment-ports.ts'
 import { recordFounded } from './founded-record.ts'
+import { knownRevoked, refusing } from './revoked-files.ts'
 import { configuredHosts, deployedHosts } from '../restore/former-hosts.ts'
 import { probe } from '../probe.ts'
 import { admit, type Intent } from '../situation/admit.ts'
@@ -61,7 +62,10 @@ export async function openDeployment(
   const security =
     whole.sets[0].security === 'open'
       ? undefined
-      : await resolveSecurity({ profile: join(directory, SECRET_FILES.profile) }, {})
+      : refusing(
+          await resolveSecurity({ profile: join(directory, SECRET_FILES.profile) }, {}),
+          knownRevoked(directory, []),
+        )
   const deployment = withoutSite(whole, request.withoutSite)
   const unlistedHosts = hostsOf(whole).filter((host) => !hostsOf(deployment).includes(host))
   const { withoutHost = [] } = request

@@ -2,10 +2,13 @@
  * The lists of revoked keys in the operator's directory and on the hosts. Rule: a list is only ever replaced by the union of
  * all lists that the command can read, so no stale copy takes a revocation back.
  */
+import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { readConfigText } from '../../config/config-text.ts'
+import type { ClientSecurity } from '../../rpc/client-security.ts'
 import {
+  keyHashOf,
   parseRevokedKeys,
   REVOKED_FILE,
   REVOKED_KEYS_MAX,
@@ -38,6 +41,16 @@ export function knownRevoked(
   if (keys.size > REVOKED_KEYS_MAX)
     refuseInput(`the list would have more than ${REVOKED_KEYS_MAX} revoked keys; replace the CA instead`)
   return keys
+}
+
+/** A signature is as good as the secret, so a command must not call a server with a revoked key. */
+export function refusing(security: ClientSecurity, keys: RevokedKeys): ClientSecurity {
+  if (keys.size === 0) return security
+  const faultOf = (certificate: Buffer): string | undefined =>
+    keys.has(keyHashOf(new X509Certificate(certificate)))
+      ? 'the key of the certificate is revoked'
+      : undefined
+  return { ...security, tls: { ...security.tls, faultOf } }
 }
 
 export function revokedOn({ files }: Installed): RevokedKeys {

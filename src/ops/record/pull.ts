@@ -22,7 +22,7 @@ import { hostSecrets, writeAdministratorFiles } from './pull-secrets.ts'
 import { findDeployment, type Found } from './pull-survey.ts'
 import { withDiskShares } from '../deploy/disk-shares.ts'
 import { advising, intentOf } from '../situation/admit.ts'
-import { knownRevoked, recordRevoked } from '../deploy/revoked-files.ts'
+import { knownRevoked, recordRevoked, refusing } from '../deploy/revoked-files.ts'
 
 export interface PullRequest {
   /** The directory to rebuild. It need not exist. */
@@ -113,7 +113,9 @@ async function liveWarnings(directory: string, deployment: Deployment, ports: Po
   try {
     using cluster = ports.openCluster(
       deployment,
-      security === 'open' ? undefined : await resolveSecurity({ profile }, {}),
+      security === 'open'
+        ? undefined
+        : refusing(await resolveSecurity({ profile }, {}), knownRevoked(directory, [])),
     )
     const groups = await cluster.check()
     checkCredentials(groups)

@@ -1,16 +1,22 @@
 /** Revokes a key in a deployment: records it, installs the list on the hosts, and waits until the servers have loaded it. */
-import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { BrokerError } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { RevocationReport } from '../../rpc/tls/revocation-list.ts'
-import { keyHashOf, REVOKED_FILE, type RevokedKeys, revokedKeysDigest } from '../../rpc/tls/revoked-keys.ts'
+import { REVOKED_FILE, type RevokedKeys, revokedKeysDigest } from '../../rpc/tls/revoked-keys.ts'
 import { checkCredentials, type DeployedCluster, withoutReplaced } from '../deploy/deployed-cluster.ts'
+import { formerKeysIn } from '../deploy/deployment-directory.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
 import { openDeployment, type OpenedDeployment } from '../deploy/open-deployment.ts'
-import { knownRevoked, neededRevokedFiles, recordRevoked, revokedOn } from '../deploy/revoked-files.ts'
+import {
+  knownRevoked,
+  neededRevokedFiles,
+  recordRevoked,
+  refusing,
+  revokedOn,
+} from '../deploy/revoked-files.ts'
 import { type Deployment, hostsOf } from '../deployment/deployment.ts'
 import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
 import { directoryOf, endpointOf, SECRET_FILES } from '../deployment/host-set.ts'
@@ -83,7 +89,13 @@ export async function revoke(request: RevokeRequest, ports: RevokePorts): Promis
     return facts === undefined ? saved(host) : installedKeys(facts)
   }
   if (named.hosts.includes(request.target)) checkCurrent(directory, claim, saved)
-  const stolen = withHostsOf(named, hostsOf(claim.deployment), current)
+  const found = withHostsOf(named, hostsOf(claim.deployment), current)
+  const former = found.hosts.flatMap((host) => formerKeysIn(join(directory, directoryOf(host))))
+  const stolen = withHostsOf(
+    { ...found, keys: [...found.keys, ...former] },
+    hostsOf(claim.deployment),
+    current,
+  )
   const trusted = [...claim.facts].filter(([host]) => !stolen.hosts.includes(host)).map(([, facts]) => facts)
   const keys = knownRevoked(directory, trusted, stolen.keys)
   const all = hostsOf(claim.deployment).filter((host) => hasAny(current(host), keys))
@@ -119,6 +131,7 @@ async function findStolen(
   const keys = (own.size > 0 ? [own] : retiredDirectories(directory, target).map(keysIn)).flatMap((one) => [
     ...one.values(),
   ])
+  if (own.size === 0) keys.push(...retiredDirectories(directory, target).flatMap(formerKeysIn))
   if (keys.length > 0) return withHostsOf({ keys, hosts: [target] }, hostsOf(deployment), saved)
   const key = await keyNamedBy(target)
   if (key === undefined)
@@ -141,20 +154,13 @@ function withHostsOf(stolen: Stolen, hosts: readonly string[], keysOn: (host: st
 function checkCurrent(directory: string, { facts }: Claim, saved: (host: string) => HostKeys): void {
   for (const [host, one] of facts) {
     const known = saved(host)
-    if ([...installedKeys(one)].some(([name, key]) => known.get(name) !== key))
+    // After an interrupted deploy, the directory is ahead of the host.
+    const former = formerKeysIn(join(directory, directoryOf(host)))
+    if ([...installedKeys(one)].some(([name, key]) => known.get(name) !== key && !former.includes(key)))
       refuseInput(
         `${host} has other keys than ${directory}, so the stolen host may have others too. Use the directory of the last deploy, or give the certificate file or its hash.`,
       )
   }
-}
-
-/** The command signs its calls, so it must not talk to a server with a revoked key. */
-function refusing(security: ClientSecurity, keys: RevokedKeys): ClientSecurity {
-  const faultOf = (certificate: Buffer): string | undefined =>
-    keys.has(keyHashOf(new X509Certificate(certificate)))
-      ? 'the key of the certificate is revoked'
-      : undefined
-  return { ...security, tls: { ...security.tls, faultOf } }
 }
 
 async function checkMajorities({ cluster, claim, cut }: Run): Promise<void> {
@@ -242,7 +248,7 @@ function exposureOf({ directory, deployment }: OpenedDeployment, host: string): 
           `warning: the CA's key was on ${host}. Whoever has it can issue new certificates, which this list does not stop. Replace the host, and then the CA (docs/operating/tls.md#replacing-the-ca).`,
         ]
       : []),
-    `warning: ${host} also had the messages of its groups, the secrets of all users including the administrator's, and any backups or backup credentials that you kept there. Change every secret with "${cliCommand()} user".`,
+    `warning: ${host} also had the messages of its groups, the secrets of all users including the administrator's, and any backups or backup credentials that you kept there. Replace the host, and then change every secret with "${cliCommand()} user".`,
     ...(hostsOf(deployment).includes(host)
       ? [
           `To replace ${host}, put a new host in its place in ${join(directory, DEPLOYMENT_FILE)}, and run "${serverCommand()} deploy ${shellWord(directory)} --without-host ${host}".`,

@@ -168,3 +168,49 @@ test('a reinstalled host gets new keys once its certificates are deleted in the 
   expect(keysOn(world.hosts['a']).filter((key) => !stolen.includes(key))).toHaveLength(2)
   expect(listOn(world.hosts['a'])).toEqual(stolen.toSorted())
 })
+
+/** The thief's own certificate for the host, with a list that names the other hosts. */
+async function tamper(world: World, name: string): Promise<void> {
+  const { files } = world.hosts[name]
+  const forged = (await deployed()).hosts[name].files
+  for (const path of Object.keys(files).filter((one) => /(?:member|namesrv)\.(?:crt|key)$/.test(one)))
+    files[path] = forged[path]
+  files['/etc/dledger/secrets/revoked-keys.txt'] = `${keysOn(world.hosts['b']).join('\n')}\n`
+}
+
+test('a stolen host that shows other certificates does not get the new secret of the administrator', async () => {
+  const world = await deployed('revoke conf --target a')
+  await tamper(world, 'a')
+  delete world.hosts['a'].files['/etc/dledger/secrets/revoked-keys.txt']
+  const { files } = world.directories['conf']
+  files['admin.yaml'] = files['admin.yaml'].replace('secret-of-the-admin', 'secret-after-the-theft')
+  const outcome = await takeStep(world, workstation, 'deploy conf').catch(() => undefined)
+  expect([...secretsOn(world.hosts['a']).values()].join()).not.toContain('secret-after-the-theft')
+  expect(outcome?.error).toMatch(/member.crt on a is revoked/)
+})
+
+test('pull takes neither certificates nor revocations from a stolen host', async () => {
+  const world = await deployed('revoke conf --target a')
+  await tamper(world, 'a')
+  const held = (): string[] =>
+    ['revoked-keys.txt', 'a/member.crt'].map((name) => world.directories['conf'].files[name])
+  const before = held()
+  await succeed(world, 'pull conf')
+  expect(held()).toEqual(before)
+})
+
+test.each([
+  'in conf remove the name servers; deploy conf',
+  'in conf remove the name servers; deploy conf; killed before a: delete namesrv.yaml',
+  'power off a; in conf remove the name servers; deploy conf --without-host a',
+  'in conf name the cluster mq.test; deploy conf',
+])('a revocation covers the keys that the host had before: %s', async (step) => {
+  const world = await deployed()
+  const stolen = keysOn(world.hosts['a'])
+  const { files } = world.directories['conf']
+  const [, name, rest = step] = /^in conf name the cluster (\S+); (.*)/.exec(step) ?? []
+  if (name !== undefined) files['deployment.yaml'] += `tlsNames: [${name}]\n`
+  await takeStep(world, workstation, rest)
+  await succeed(world, 'revoke conf --target a')
+  expect(listOn(world.hosts['b'])).toEqual(expect.arrayContaining(stolen))
+})
