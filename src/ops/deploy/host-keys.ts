@@ -39,10 +39,15 @@ export function keysIn(path: string): HostKeys {
   return keysOf(names, (name) => readConfigText(join(path, name), 'certificate'))
 }
 
-/** Whether the directory's certificates of `host` have one of the keys. */
-export function hasRevokedKey(directory: string, host: string, revoked: RevokedKeys): boolean {
-  if (revoked.size === 0) return false
-  return [...keysIn(join(directory, directoryOf(host))).values()].some((key) => revoked.has(key))
+/** Why no command may log in to `host`; `undefined` unless one of its certificates in the directory is revoked. */
+export function revokedHostFault(directory: string, host: string, revoked: RevokedKeys): string | undefined {
+  if (revoked.size === 0) return undefined
+  const path = join(directory, directoryOf(host))
+  const [name] = [...keysIn(path)].find(([, key]) => revoked.has(key)) ?? []
+  return (
+    name &&
+    `the key of ${name} on ${host} is revoked, so the host is not contacted. Replace it, or reinstall it and delete the .crt files in ${path}.`
+  )
 }
 
 export function installedKeys({ files }: HostFacts): HostKeys {

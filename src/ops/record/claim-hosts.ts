@@ -10,6 +10,8 @@ import { readConfigText } from '../../config/config-text.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
 import { FOUNDED_FILE } from '../deploy/founded-record.ts'
+import { revokedHostFault } from '../deploy/host-keys.ts'
+import { knownRevoked } from '../deploy/revoked-files.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import { type HostFacts, observeHosts } from '../deploy/observe.ts'
 import type { Deployment } from '../deployment/deployment.ts'
@@ -193,7 +195,16 @@ async function surveyRecords(
     record ? scope.hostsIn(deploymentIn(record)) : []
   const former = directory.saved === undefined ? (scope.formerHosts?.() ?? []) : []
   let hosts = [...new Set([...listed, ...named(directory.saved), ...former])]
+  const revoked = knownRevoked(directory.path, [])
   while (hosts.length > 0) {
+    // A stolen host can forge its record, and must not get a later one.
+    for (const host of hosts) {
+      const fault = revokedHostFault(directory.path, host, revoked)
+      if (fault === undefined) continue
+      asked.add(host)
+      unreachable.set(host, fault)
+    }
+    hosts = hosts.filter((host) => !asked.has(host))
     const ask = async (host: string) => [host, await probe(host, () => ports.agent.readRecord(host))] as const
     for (const [host, result] of await Promise.all(hosts.map(ask))) {
       asked.add(host)

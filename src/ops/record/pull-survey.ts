@@ -4,7 +4,7 @@ import { adoptedText, installedHostSet } from '../deploy/adopt.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import type { HostFacts } from '../deploy/observe.ts'
 import { installedConfig } from '../deploy/installed-members.ts'
-import { hasRevokedKey } from '../deploy/host-keys.ts'
+import { revokedHostFault } from '../deploy/host-keys.ts'
 import { knownRevoked } from '../deploy/revoked-files.ts'
 import { broken } from '../../base/assert.ts'
 import { intentOf, reject } from '../situation/admit.ts'
@@ -58,8 +58,10 @@ export async function findDeployment(
     throw new UsageError(`${local.path} names no host: add --host with any host of the cluster`)
   const survey = new Survey(agent)
   const revoked = knownRevoked(local.path, [])
-  for (const one of local.hosts.filter((name) => hasRevokedKey(local.path, name, revoked)))
-    survey.errors.set(one, `${one}: its key is revoked, so it is not asked`)
+  for (const one of local.hosts) {
+    const fault = revokedHostFault(local.path, one, revoked)
+    if (fault !== undefined) survey.errors.set(one, fault)
+  }
   await survey.ask([...first, ...local.hosts])
   const answering = first.filter((one) => !survey.errors.has(one))
   const recorded = (hosts: readonly string[]): string | undefined =>

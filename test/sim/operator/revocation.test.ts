@@ -1,7 +1,7 @@
 /** Tries all short sequences of revocations, faults and deploys on a deployment with TLS, against the promises of `cert revoke`. */
 import { afterAll, expect, test } from 'vitest'
 import { createAuthority } from '../../../src/rpc/tls/authority.ts'
-import { firstFile } from './edits.ts'
+import { firstFile, type Hosts } from './edits.ts'
 import { writersIn } from './messages.ts'
 import { membersIn } from './replication.ts'
 import { keysOn, listOn, secretsOn } from './revoked-keys.ts'
@@ -29,11 +29,15 @@ const STEPS = [
 const workstation = new Workstation()
 afterAll(() => workstation[Symbol.dispose]())
 
-async function deployed(...steps: string[]): Promise<World> {
+function deployed(...steps: string[]): Promise<World> {
+  return deployedOn({ hosts: ['a', 'b', 'c'] }, steps)
+}
+
+async function deployedOn(hosts: Hosts, steps: readonly string[]): Promise<World> {
   const world = emptyWorld()
   const { cert, key } = await createAuthority('shop', Date.UTC(2027, 0))
   const files = {
-    'deployment.yaml': firstFile({ hosts: ['a', 'b', 'c'] }).replace('security: open', 'security: renewing'),
+    'deployment.yaml': firstFile(hosts).replace('security: open', 'security: renewing'),
     'ca.crt': cert,
     'ca.key': key,
     'admin.yaml': 'accessKey: admin\nsecretKey: secret-of-the-admin\ntls: true\nca: ca.crt\n',
@@ -213,4 +217,13 @@ test.each([
   await takeStep(world, workstation, rest)
   await succeed(world, 'revoke conf --target a')
   expect(listOn(world.hosts['b'])).toEqual(expect.arrayContaining(stolen))
+})
+
+test('a failover does not log in to a revoked host of the standby site', async () => {
+  const sites = { east: ['a', 'b', 'c'], west: ['d', 'e', 'f'] }
+  const world = await deployedOn({ sites }, ['revoke conf --target f'])
+  const outcome = await takeStep(world, workstation, 'power off a,b,c; failover conf --to west')
+  expect(outcome?.points.filter((point) => point.startsWith('f: '))).toEqual([])
+  expect(outcome?.output).toContain('on f is revoked')
+  expect(writersIn(world)).toHaveLength(1)
 })
