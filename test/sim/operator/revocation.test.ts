@@ -1,7 +1,7 @@
 /** Tries all short sequences of revocations, faults and deploys on a deployment with TLS, against the promises of `cert revoke`. */
 import { afterAll, expect, test } from 'vitest'
 import { createAuthority } from '../../../src/rpc/tls/authority.ts'
-import { firstFile } from './edits.ts'
+import { firstFile, type Hosts } from './edits.ts'
 import { writersIn } from './messages.ts'
 import { membersIn } from './replication.ts'
 import { keysOn, listOn, secretsOn } from './revoked-keys.ts'
@@ -29,11 +29,15 @@ const STEPS = [
 const workstation = new Workstation()
 afterAll(() => workstation[Symbol.dispose]())
 
-async function deployed(...steps: string[]): Promise<World> {
+function deployed(...steps: string[]): Promise<World> {
+  return deployedOn({ hosts: ['a', 'b', 'c'] }, steps)
+}
+
+async function deployedOn(hosts: Hosts, steps: readonly string[]): Promise<World> {
   const world = emptyWorld()
   const { cert, key } = await createAuthority('shop', Date.UTC(2027, 0))
   const files = {
-    'deployment.yaml': firstFile({ hosts: ['a', 'b', 'c'] }).replace('security: open', 'security: renewing'),
+    'deployment.yaml': firstFile(hosts).replace('security: open', 'security: renewing'),
     'ca.crt': cert,
     'ca.key': key,
     'admin.yaml': 'accessKey: admin\nsecretKey: secret-of-the-admin\ntls: true\nca: ca.crt\n',
@@ -167,4 +171,59 @@ test('a reinstalled host gets new keys once its certificates are deleted in the 
   await succeed(world, 'deploy conf')
   expect(keysOn(world.hosts['a']).filter((key) => !stolen.includes(key))).toHaveLength(2)
   expect(listOn(world.hosts['a'])).toEqual(stolen.toSorted())
+})
+
+/** The thief's own certificate for the host, with a list that names the other hosts. */
+async function tamper(world: World, name: string): Promise<void> {
+  const { files } = world.hosts[name]
+  const forged = (await deployed()).hosts[name].files
+  for (const path of Object.keys(files).filter((one) => /(?:member|namesrv)\.(?:crt|key)$/.test(one)))
+    files[path] = forged[path]
+  files['/etc/dledger/secrets/revoked-keys.txt'] = `${keysOn(world.hosts['b']).join('\n')}\n`
+}
+
+test('a stolen host that shows other certificates does not get the new secret of the administrator', async () => {
+  const world = await deployed('revoke conf --target a')
+  await tamper(world, 'a')
+  delete world.hosts['a'].files['/etc/dledger/secrets/revoked-keys.txt']
+  const { files } = world.directories['conf']
+  files['admin.yaml'] = files['admin.yaml'].replace('secret-of-the-admin', 'secret-after-the-theft')
+  const outcome = await takeStep(world, workstation, 'deploy conf').catch(() => undefined)
+  expect([...secretsOn(world.hosts['a']).values()].join()).not.toContain('secret-after-the-theft')
+  expect(outcome?.error).toMatch(/member.crt on a is revoked/)
+})
+
+test('pull takes neither certificates nor revocations from a stolen host', async () => {
+  const world = await deployed('revoke conf --target a')
+  await tamper(world, 'a')
+  const held = (): string[] =>
+    ['revoked-keys.txt', 'a/member.crt'].map((name) => world.directories['conf'].files[name])
+  const before = held()
+  await succeed(world, 'pull conf')
+  expect(held()).toEqual(before)
+})
+
+test.each([
+  'in conf remove the name servers; deploy conf',
+  'in conf remove the name servers; deploy conf; killed before a: delete namesrv.yaml',
+  'power off a; in conf remove the name servers; deploy conf --without-host a',
+  'in conf name the cluster mq.test; deploy conf',
+])('a revocation covers the keys that the host had before: %s', async (step) => {
+  const world = await deployed()
+  const stolen = keysOn(world.hosts['a'])
+  const { files } = world.directories['conf']
+  const [, name, rest = step] = /^in conf name the cluster (\S+); (.*)/.exec(step) ?? []
+  if (name !== undefined) files['deployment.yaml'] += `tlsNames: [${name}]\n`
+  await takeStep(world, workstation, rest)
+  await succeed(world, 'revoke conf --target a')
+  expect(listOn(world.hosts['b'])).toEqual(expect.arrayContaining(stolen))
+})
+
+test('a failover does not log in to a revoked host of the standby site', async () => {
+  const sites = { east: ['a', 'b', 'c'], west: ['d', 'e', 'f'] }
+  const world = await deployedOn({ sites }, ['revoke conf --target f'])
+  const outcome = await takeStep(world, workstation, 'power off a,b,c; failover conf --to west')
+  expect(outcome?.points.filter((point) => point.startsWith('f: '))).toEqual([])
+  expect(outcome?.output).toContain('on f is revoked')
+  expect(writersIn(world)).toHaveLength(1)
 })
