@@ -13,7 +13,7 @@ const missing = join(folder, 'missing.yaml')
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 function configOf(client: string, auth: AuthConfig): BrokerConfig {
-  return { cluster: 'main', group: 'g', id: 1, listen: { client }, auth } as BrokerConfig
+  return { cluster: 'main', group: 'g', id: 1, listen: { client }, auth, metrics: {} } as BrokerConfig
 }
 
 function started(config: BrokerConfig, hasUsers = true) {

@@ -1,8 +1,8 @@
 /** Asks a name server which list of revoked keys it has loaded. */
-import { openClient } from '../../rpc/client.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
 import type { RevocationReport } from '../../rpc/tls/revocation-list.ts'
+import { openFailoverClient } from '../clients/connections.ts'
 
 const CALL = { timeoutMs: 3_000 }
 
@@ -11,7 +11,7 @@ export async function askNameServer(
   address: string,
   { tls }: ClientSecurity,
 ): Promise<Partial<RevocationReport>> {
-  const client = openClient<NameServerCalls>({ service: 'dledger.v1.NameServer', address, tls })
+  const client = openFailoverClient<NameServerCalls>([address], 'dledger.v1.NameServer', { tls })
   try {
     return await client.call('DescribeCluster', {}, CALL)
   } finally {

@@ -28,7 +28,12 @@ function sample(attribute: Attribute): Value | undefined {
 const NO_DESTINATION = { destination: 0, jmsPriority: false }
 const TOPIC = { ...collect(TOPIC_ATTRIBUTES, sample), ...NO_DESTINATION, messageType: TOPIC_TYPES.LITE }
 const GROUP = collect(GROUP_ATTRIBUTES, sample)
-const GROUP_SETTINGS = { ...groupSettingsIn(GROUP), ...GROUP }
+/** A wildcard group is neither exclusive nor reset by its clients, so two groups share the attributes. */
+const { liteExclusive, liteResetOnTakeover, liteResetOnUnsubscribe, liteWildcard, ...COMMON } = GROUP
+const GROUPS = [
+  ['an exclusive group', { ...COMMON, liteExclusive, liteResetOnTakeover, liteResetOnUnsubscribe }],
+  ['a wildcard group', { ...COMMON, liteWildcard }],
+] as const
 
 const topicSetBy = (verb: string): object =>
   collect(TOPIC_ATTRIBUTES, ({ help }, key) => (verb in help ? TOPIC[key] : undefined))
@@ -46,32 +51,42 @@ test.each([
   expect(codec.decode(codec.encode(settings))).toMatchObject(settings)
 })
 
-test('every attribute passes through the log and reaches another broker group', async () => {
-  const world = await World.start('a', 'b')
-  const { sim, admin } = world.at('a')
-  await world.finish(sim.admin.createTopic('t', TOPIC.messageType, 1))
-  await world.finish(sim.admin.updateTopic({ name: 't', ...TOPIC }))
-  await world.finish(sim.admin.createGroup({ name: 'g', start: '', startTimeMs: 0, ...GROUP_SETTINGS }))
-  await world.join(['a', 'b'])
-  await world.finish(
-    admin.extend({ topics: ['t'], all: false, brokerGroups: [], fenceMs: 200, dryRun: false }, NEVER),
-  )
-  const copy = world.at('b').sim
-  expect(copy.admin.listTopics()).toMatchObject([TOPIC])
-  expect(copy.admin.listGroups()).toMatchObject([GROUP])
-})
+test.each(GROUPS)(
+  'every attribute of %s passes through the log and reaches another broker group',
+  async (_, group) => {
+    const world = await World.start('a', 'b')
+    const { sim, admin } = world.at('a')
+    await world.finish(sim.admin.createTopic('t', TOPIC.messageType, 1))
+    await world.finish(sim.admin.updateTopic({ name: 't', ...TOPIC }))
+    await world.finish(
+      sim.admin.createGroup({ name: 'g', start: '', startTimeMs: 0, ...groupSettingsIn(group), ...group }),
+    )
+    await world.join(['a', 'b'])
+    await world.finish(
+      admin.extend({ topics: ['t'], all: false, brokerGroups: [], fenceMs: 200, dryRun: false }, NEVER),
+    )
+    const copy = world.at('b').sim
+    expect(copy.admin.listTopics()).toMatchObject([TOPIC])
+    expect(copy.admin.listGroups()).toMatchObject([group])
+  },
+)
 
-test('every attribute is loaded from the tables', () => {
+test.each(GROUPS)('every attribute of %s is loaded from the tables', (_, group) => {
   const harness = new Harness()
   harness.apply([
     { type: 'activate', level: NEWEST_LEVEL },
     { type: 'createTopic', name: 't', ...TOPIC },
     { type: 'updateTopic', name: 't', ...TOPIC },
-    { type: 'createGroup', name: 'g', start: { from: 'default' }, ...groupPolicy(GROUP_SETTINGS) },
+    {
+      type: 'createGroup',
+      name: 'g',
+      start: { from: 'default' },
+      ...groupPolicy({ ...groupSettingsIn(group), ...group }),
+    },
   ])
   const machine = harness.reload()
   expect(machine.topic('t')).toMatchObject(TOPIC)
-  expect([...machine.groups()].map(({ policy }) => policyUpdateOf(policy))).toMatchObject([GROUP])
+  expect([...machine.groups()].map(({ policy }) => policyUpdateOf(policy))).toMatchObject([group])
 })
 
 test('broker groups of every version compute the digest of a consumer group from the same text', () => {

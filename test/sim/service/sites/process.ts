@@ -31,6 +31,7 @@ const VOLATILE_INDEX = { open: async () => new SimKv(), destroy: async () => und
 const NO_TLS = {
   mode: 'optional',
   certificates: { warnings: [] },
+  revocations: { report: {}, warnings: [] },
   peers: { mode: 'off', current: undefined, follow: () => undefined, portNotes: () => [] },
 }
 
