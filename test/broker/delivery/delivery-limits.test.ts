@@ -145,6 +145,21 @@ test.each([{ deliveryRateMax: 1 }, { inFlightMax: 1 }])(
   },
 )
 
+// The TypeScript client renews a third of the invisible time after its poll began, which is 1 s or more before a late message.
+test.each([
+  { afterMs: 2_300, invisibleMs: 10_000, room: 0 },
+  { afterMs: 1_100, invisibleMs: 10_000, room: 0 },
+  { afterMs: 500, invisibleMs: 10_000, room: 1 },
+  { afterMs: 2_300, invisibleMs: 60_000, room: 1 },
+])('a renewal keeps its place, and a retry does not: %o', async ({ afterMs, invisibleMs, room }) => {
+  await start({ inFlightMax: 1 }, 5)
+  const [{ receipt }] = await sim.finish(poll({ invisibleMs: 10_000 }))
+  await sim.run(afterMs, 100)
+  const change = { requestKey: requestKey(), clientId: 'client', receipt, invisibleMs }
+  expect((await sim.finish(sim.broker.operations.changeInvisible(change))).valid).toBe(true)
+  expect(await sim.finish(poll())).toHaveLength(room)
+})
+
 test('an acknowledgement, a retry delay and an expiry each make room at once', async () => {
   await start({ inFlightMax: 3 }, 20)
   const [first, second] = await sim.finish(poll({ invisibleMs: 2_000 }))

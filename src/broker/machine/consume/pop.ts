@@ -299,11 +299,11 @@ export function changeInvisible(state: MachineState, command: ChangeInvisible): 
 
 /**
  * The protocols have one call for a retry and for more time. A receiver is taken to renew if it repeats the invisible time of
- * its receive after a quarter of that time.
+ * its receive after a tenth of that time. The bound is low because a client can count from the start of its long poll.
  */
 function noteRetryOrRenewal(held: Claim, invisibleMs: number, now: Millis): void {
   held.receivedForMs ||= held.visibleAt - held.firstClaimedAt
-  const isRenewal = invisibleMs === held.receivedForMs && now - held.firstClaimedAt >= invisibleMs / 4
+  const isRenewal = invisibleMs === held.receivedForMs && now - held.firstClaimedAt >= invisibleMs / 10
   held.mayBePostponed = held.autoRenew || !isRenewal
 }
 
