@@ -1,4 +1,6 @@
 /** The calls to and from broker groups whose subscriptions have no identities. Such a group's readers only delay releases. */
+import { defaultsAboveLevel } from '../../base/attributes/attribute.ts'
+import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import { FLAG, list32, optional, struct, TEXT, U64 } from '../../base/encoding/layout.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { GROUPS_MAX, NAME_BYTES_MAX, TOPICS_MAX } from '../../base/limits.ts'
@@ -68,7 +70,11 @@ export function serveOlderPeers(calls: Calls, { own, legacy }: SubscriptionSync)
   calls.serve(NAMED_COPIES_CALL, async ({ topic, groups }) =>
     (await own.copies(topic, groups)).map(({ definition, ...copy }) => ({
       ...copy,
-      definition: definition && { ...definition, lossyFilters: false },
+      definition: definition && {
+        ...definition,
+        ...defaultsAboveLevel(GROUP_TAGGED_OPTIONS, 17),
+        lossyFilters: false,
+      },
     })),
   )
 }

@@ -342,7 +342,7 @@ test.each([
   'a group at level %i copies the attributes of a consumer group that it can store',
   async (level, lossyFilters) => {
     const { world, a, b } = await start({ optionsOfA: atLevel(level) })
-    await b.createGroup('upgraded', 'default', { lossyFilters: true })
+    await b.createGroup('upgraded', 'default', { lossyFilters: true, deliveryRateMax: 5, liteWildcard: true })
     await b.declare('upgraded')
     await world.finish(a.sim().broker.subscriptionSync.catchUpWith(['b']))
     expect([a.subscribers(), a.view().group('upgraded').policy.lossyFilters]).toEqual([
