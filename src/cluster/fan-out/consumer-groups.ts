@@ -1,5 +1,6 @@
 /** Consumer groups across broker groups: their settings, lag, offsets and dead letters. */
-import { groupSettingsIn } from '../../base/attributes/group.ts'
+import { aboveLevel, entriesOf, type Given, withDefaults } from '../../base/attributes/attribute.ts'
+import { GROUP_OPTIONS, groupSettingsIn } from '../../base/attributes/group.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { detailOf } from '../../base/text/legacy-text.ts'
 import { selectByName } from '../../base/text/name-selector.ts'
@@ -64,8 +65,10 @@ export async function createGroup(cluster: GroupClients, request: CreateGroupReq
   const { name } = request
   const targets = selectGroups(cluster, request.brokerGroups)
   const bindingIn = await bindingOf(cluster, request)
-  const create = (group: string): Promise<object> =>
-    cluster.on(group).admin('CreateGroup', { ...request, ...bindingIn(group), brokerGroups: [] })
+  const create = async (group: string): Promise<void> => {
+    await cluster.on(group).admin('CreateGroup', { ...request, ...bindingIn(group), brokerGroups: [] })
+    await requireStored(cluster, group, request)
+  }
   // The broker groups that have the consumer group go first: if they refuse the settings, no other one gets them.
   const found = await gather(
     targets,
@@ -81,10 +84,31 @@ export async function updateGroup(cluster: GroupClients, request: UpdateGroupReq
   await changeGroups(
     cluster,
     request,
-    (on, group) => on.admin('UpdateGroup', { ...request, ...bindingIn(group), brokerGroups: [] }),
+    async (on, group) => {
+      await on.admin('UpdateGroup', { ...request, ...bindingIn(group), brokerGroups: [] })
+      await requireStored(cluster, group, request)
+    },
     ABSENT,
   )
   return {}
+}
+
+/** A broker group of an earlier release ignores the attributes that it does not know, and reports success. */
+async function requireStored(
+  cluster: GroupClients,
+  group: string,
+  request: Given<typeof GROUP_OPTIONS> & { readonly name: string },
+): Promise<void> {
+  const wanted = aboveLevel(GROUP_OPTIONS, 0, request)
+  if (Object.keys(wanted).length === 0) return
+  const { summary } = await cluster.asMember(group).admin('DescribeGroup', { name: request.name })
+  const stored = withDefaults(GROUP_OPTIONS, summary ?? {})
+  const ignored = entriesOf(GROUP_OPTIONS)
+    .filter(([key, attribute]) => key in wanted && stored[key] === attribute.default)
+    .map(([key, { name = key }]) => name)
+  if (ignored.length === 0) return
+  const message = `it has ignored ${ignored.join(', ')}; upgrade its members, and then use "group update" or "cluster sync"`
+  throw new BrokerError('NOT_IMPLEMENTED', message)
 }
 
 /** Only the broker groups that hold the parent topic can bind. The others get the order that binding implies. */

@@ -8,6 +8,7 @@ import {
   previewReset,
   redriveDeadLetters,
   resetOffsets,
+  updateGroup,
 } from '../../../src/cluster/fan-out/consumer-groups.ts'
 import { countDelayedMessages, listDelayedMessages } from '../../../src/cluster/fan-out/delayed-messages.ts'
 import { listForwards, startForward } from '../../../src/cluster/fan-out/forwards.ts'
@@ -268,6 +269,21 @@ test('only the broker groups that hold the parent topic bind a group, and none g
     expect(refused.calls).toEqual([])
   }
 })
+
+test.each([
+  ['CreateGroup', createGroup],
+  ['UpdateGroup', updateGroup],
+])(
+  '%s reports a broker group of an earlier release that has ignored an attribute',
+  async (method, change) => {
+    const given = { liteWildcard: true, deliveryRateMax: 5 }
+    const storing = (summary: object): Script => ({ [method]: {}, DescribeGroup: { summary } })
+    await change(world(storing(given), storing(given)).cluster, asked(method, given))
+    await expect(change(world(storing(given), storing({})).cluster, asked(method, given))).rejects.toThrow(
+      /done in .*a.*, but not in .*b.*has ignored the delivery rate, lite.sub.wildcard/,
+    )
+  },
+)
 
 test('a reset to an offset needs one group, and a reset with a group down is incomplete', async () => {
   const holder = { ...placedOn('a'), ResetOffsets: {} }
