@@ -1,7 +1,13 @@
 /** `group create|list|describe|delete` for consumer groups. */
 import { type Command, Option } from 'commander'
 import { QUEUE_GROUP_PREFIX } from '../../base/amqp/names.ts'
-import { aboveLevel, entriesOf, type Given, withDefaults } from '../../base/attributes/attribute.ts'
+import {
+  aboveLevel,
+  defaultsAboveLevel,
+  entriesOf,
+  type Given,
+  withDefaults,
+} from '../../base/attributes/attribute.ts'
 import {
   type BackoffSettings,
   GROUP_ATTRIBUTES,
@@ -130,7 +136,7 @@ async function update(name: string, options: UpdateOptions): Promise<void> {
       // What is not given stays: the call itself sets the whole policy.
       const { summary } = await client.call('DescribeGroup', { name })
       const given = { ...options.backoff, ...attributesIn(GROUP_ATTRIBUTES, options) }
-      await client.call('UpdateGroup', { name, ...groupSettingsIn(summary), ...given })
+      await client.call('UpdateGroup', { name, ...withoutLate(groupSettingsIn(summary)), ...given })
       await requireStored(
         given,
         () => client.call('DescribeGroup', { name }),
@@ -139,6 +145,12 @@ async function update(name: string, options: UpdateOptions): Promise<void> {
     }),
   )
   say(options.json === true ? JSON.stringify({ updated: name }) : `Updated consumer group ${name}.`)
+}
+
+/** Each broker group keeps these attributes if they are omitted. The copies differ while one of them is below level 18. */
+function withoutLate<Settings extends object>(settings: Settings): Settings {
+  const late = defaultsAboveLevel(GROUP_OPTIONS, 0)
+  return Object.fromEntries(Object.entries(settings).filter(([key]) => !(key in late))) as Settings
 }
 
 /** A member of an earlier release ignores the fields that it does not know, and reports success. */

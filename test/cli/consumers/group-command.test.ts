@@ -20,3 +20,13 @@ test.each(['create', 'update'])('%s fails unless the member has stored the limit
   await expect(run(words, { deliveryRateMax: 5, inFlightMax: 3 })).resolves.toBeDefined()
   await expect(run(`group ${verb} g --rate 0`, {})).resolves.toBeDefined()
 })
+
+test('an update leaves the attributes of level 18 that it does not name to each broker group', async () => {
+  await run('group update g --paused', { deliveryRateMax: 5 })
+  const [, request] = vi
+    .mocked(AdminClient.prototype)
+    .call.mock.calls.find(([name]) => name === 'UpdateGroup')
+  expect(request).toMatchObject({ paused: true })
+  expect(request).not.toHaveProperty('deliveryRateMax')
+  expect(request).not.toHaveProperty('liteWildcard')
+})
