@@ -19,6 +19,7 @@ const RETRY_QUEUES_HELP = 'queues of the retry topic of classic consumers (initi
 const LOSSY_HELP = 'let a classic consumer skip messages that only the filter of another consumer matches'
 const RATE_HELP = 'deliver at most N messages per second in each broker group; 0 for no limit'
 const IN_FLIGHT_HELP = 'deliver no more while N messages are unacknowledged in a broker group; 0 for no limit'
+const WILDCARD_HELP = 'share all lite topics of the parent topic among the clients, which subscribe to none'
 const TAKEOVER_HELP =
   'with --lite-exclusive, a client that takes a lite topic over starts at its oldest message'
 const UNSUBSCRIBE_HELP = 'return to the oldest message of a lite topic when a client unsubscribes from it'
@@ -196,7 +197,7 @@ export const GROUP_TAGGED_OPTIONS = {
     name: 'lite.sub.wildcard',
     default: false,
     flag: '--lite-wildcard',
-    help: { create: 'share all lite topics of the parent topic among the clients, which subscribe to none' },
+    help: { create: WILDCARD_HELP, update: WILDCARD_HELP },
     sentence: () => 'Its clients share all lite topics.',
     label: { en: 'Share all lite topics among the clients', zh: '所有轻量主题由各客户端共同消费' },
   },

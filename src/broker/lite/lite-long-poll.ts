@@ -69,6 +69,8 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
    */
   due(waitList: LiteWaitList, all: ReadonlySet<T>): ReadonlySet<T> {
     const { view, group, topic, busy } = waitList
+    // The group has become a wildcard group since the list was opened.
+    if (group.isWildcard) return all
     const returned = returnedTo(waitList)
     const found = new Set<T>(returned === 'nothing' ? [] : this.#unchecked)
     this.#unchecked.clear()

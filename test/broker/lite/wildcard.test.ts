@@ -240,10 +240,12 @@ test.each(['group', 'topic', 'subscription'])(
   },
 )
 
-test('the attribute is fixed at creation, and excludes an exclusive group', async () => {
-  const { sim } = await start()
+test('the attribute is fixed once it is set or a client has subscribed, and excludes an exclusive group', async () => {
+  const world = await start()
+  const { sim } = world
   const { admin } = sim
   await sim.finish(admin.createGroup({ ...GROUP, name: 'plain', liteWildcard: false }))
+  await world.sync('one', ['a'], { group: 'plain' })
   await expect(sim.finish(admin.updateGroup({ ...GROUP, name: 'plain' }))).rejects.toThrow('is fixed')
   await expect(sim.finish(admin.updateGroup({ ...GROUP, liteWildcard: false }))).rejects.toThrow('is fixed')
   await sim.finish(admin.updateGroup(groupRequest('g', '', 0, 3)))
@@ -260,4 +262,55 @@ test("a client's periodic set binds the group and subscribes to nothing, and an 
   await expect(world.sync('one', ['a'])).rejects.toThrow('subscribe to none')
   await world.sync('one', [], { action: 'leave' })
   expect([world.liteTopics, world.sim.broker.machine.group('g').topics.length]).toEqual([[], 1])
+})
+
+test.each([{ deliveryRateMax: 5 }, { inFlightMax: 2 }, { deliveryRateMax: 5, inFlightMax: 1 }])(
+  'waiting receivers get every message in order under %o',
+  async (limits) => {
+    const world = await start(limits)
+    const { sim } = world
+    const names = ['a', 'b', 'c', 'd']
+    for (const name of names) await world.send(name, [`${name}1`, `${name}2`, `${name}3`])
+    const bodies: string[] = []
+    const stop = new AbortController()
+    const began = sim.clock.mono()
+    let [held, heldMax] = [0, 0]
+    const consume = async (clientId: string): Promise<void> => {
+      while (!stop.signal.aborted) {
+        const messages = await world.receiving(clientId, {
+          pollUntilMono: began + 60_000,
+          signal: stop.signal,
+        })
+        bodies.push(...messages.map(bodyText))
+        heldMax = Math.max(heldMax, (held += messages.length))
+        await new Promise<void>((resolve) => sim.clock.timer(50, resolve))
+        held -= messages.length
+        const receipts = messages.map(({ receipt }) => receipt)
+        if (receipts.length > 0)
+          await sim.broker.operations.ack({ requestKey: requestKey(), clientId, receipts })
+      }
+    }
+    for (const clientId of ['one', 'two', 'three']) void consume(clientId)
+    await sim.run(1_000)
+    if (limits.deliveryRateMax !== undefined) expect(bodies.length).toBeLessThanOrEqual(8)
+    await sim.run(2_000)
+    stop.abort()
+    expect(bodies.toSorted((one, other) => one[0].localeCompare(other[0]))).toEqual(
+      names.flatMap((name) => [`${name}1`, `${name}2`, `${name}3`]),
+    )
+    expect(heldMax).toBeLessThanOrEqual(limits.inFlightMax ?? 12)
+  },
+)
+
+test('a copy that was stored without the attribute gets it by an update, while its clients wait', async () => {
+  const world = await start({ liteWildcard: false })
+  const { sim } = world
+  await world.sync('one', [], { action: 'replace' })
+  await world.send('a', ['a1'])
+  const pollUntilMono = sim.clock.mono() + 20_000
+  const waiting = world.receiving('one', { pollUntilMono })
+  await sim.run(100)
+  await sim.finish(sim.admin.updateGroup(GROUP))
+  expect((await sim.finish(waiting)).map(bodyText)).toEqual(['a1'])
+  expect(sim.broker.machine.faults()).toEqual([])
 })

@@ -19,6 +19,8 @@ import { storePullOffset } from '../consume/pull-offset-commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { addQueues, forgetTopic } from './topic-lifecycle.ts'
 import { JMS_GROUP_NOT_FIFO_LEVEL } from '../levels.ts'
+import { endLitePositions } from '../lite/lite-cursors.ts'
+import { listWildcard, wildcardChangeFault } from '../lite/wildcards.ts'
 import { type MachineState, refused } from '../state.ts'
 import { isRetryTopic, MESSAGE_TYPE_LITE, RETRY_PREFIX, type Topic } from './topics.ts'
 import { PRIORITY_QUEUE_COUNT } from '../../../base/amqp/priority.ts'
@@ -140,10 +142,10 @@ export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
   const policy: GroupPolicy = policyOf({ ...command, fifo })
   const fault = policyFault(policy)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
-  if ((policy.liteWildcard === true) !== group.isWildcard) {
-    const text = `lite.sub.wildcard is fixed when a group is created; to change it, delete group ${group.name} and create it again`
-    return refused('GROUP_EXISTS', text)
-  }
+  const changesWildcard = (policy.liteWildcard === true) !== group.isWildcard
+  const parent = boundTopic(state, group)
+  const fixed = changesWildcard ? wildcardChangeFault(state, group, parent) : undefined
+  if (fixed !== undefined) return fixed
   if (fifo !== group.fifo && group.topics.length > 0) {
     return refused(
       'GROUP_EXISTS',
@@ -157,6 +159,11 @@ export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
   const resizes = policy.retryQueueCount !== group.policy.retryQueueCount
   group.policy = policy
   state.rows.touch(group)
+  if (changesWildcard && parent !== undefined) {
+    // The clients have announced empty sets, so the group has no position to end.
+    endLitePositions(state, group, parent)
+    listWildcard(state, group, parent)
+  }
   if (resizes) resizeRetryTopic(state, group)
   // Waiting receivers learn of the pause at once.
   if (policy.paused === true) for (const id of group.topics) state.arrived.add(id)

@@ -37,6 +37,25 @@ export function fitsWildcardPositions(state: MachineState, topic: Topic, growth:
 /** Refuses the binding of a wildcard group that could not reach every lite topic. */
 export function wildcardBindingFault(state: MachineState, group: Group, topic: Topic): Refused | undefined {
   if (!group.isWildcard || group.topics.includes(topic.id)) return undefined
+  return positionsFault(state, group, topic)
+}
+
+/**
+ * Refuses a change of the attribute, unless it is set for a group that has no position in a lite topic. That repairs a copy
+ * which a broker group has stored below level 18, and a group that a client has created before the operator.
+ */
+export function wildcardChangeFault(
+  state: MachineState,
+  group: Group,
+  parent: Topic | undefined,
+): Refused | undefined {
+  if (!group.isWildcard && ![...group.consumers.keys()].some((queue) => state.lite.byQueue.has(queue)))
+    return parent && positionsFault(state, group, parent)
+  const text = `lite.sub.wildcard is fixed once it is set or a client has subscribed to a lite topic; to change it, delete group ${group.name} and create it again`
+  return refused('GROUP_EXISTS', text)
+}
+
+function positionsFault(state: MachineState, group: Group, topic: Topic): Refused | undefined {
   if (fitsWildcardPositions(state, topic, state.lite.of(topic.id).size)) return undefined
   return refused(
     'LITE_SUBSCRIPTION_QUOTA',
