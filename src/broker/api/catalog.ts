@@ -44,6 +44,7 @@ export { policyFault } from '../machine/catalog/catalog-commands.ts'
 export { VERSIONED_GROUP } from '../machine/catalog/catalog-declarations.ts'
 export {
   attributesOf,
+  DEFAULT_DELAYS_S,
   type GroupPolicy,
   plainPolicy,
   type RetryBackoff,

@@ -12,6 +12,7 @@ export { sentCount } from './dedupe/send-command.ts'
 export { forwardedType } from './forward/forwards.ts'
 export {
   attributesOf,
+  DEFAULT_DELAYS_S,
   backoffFault,
   DEFAULT_BACKOFF,
   type GroupPolicy,

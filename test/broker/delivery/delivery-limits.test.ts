@@ -149,8 +149,11 @@ test.each([{ deliveryRateMax: 1 }, { inFlightMax: 1 }])(
 test.each([
   { afterMs: 2_300, invisibleMs: 10_000, room: 0 },
   { afterMs: 1_100, invisibleMs: 10_000, room: 0 },
+  { afterMs: 2_300, invisibleMs: 60_000, room: 0 },
+  { afterMs: 100, invisibleMs: 600_000, room: 0 },
+  // The first retry delays of gRPC clients and of classic pop consumers.
+  { afterMs: 2_300, invisibleMs: 1_000, room: 1 },
   { afterMs: 500, invisibleMs: 10_000, room: 1 },
-  { afterMs: 2_300, invisibleMs: 60_000, room: 1 },
 ])('a renewal keeps its place, and a retry does not: %o', async ({ afterMs, invisibleMs, room }) => {
   await start({ inFlightMax: 1 }, 5)
   const [{ receipt }] = await sim.finish(poll({ invisibleMs: 10_000 }))
@@ -174,7 +177,7 @@ test('an acknowledgement, a retry delay and an expiry each make room at once', a
     requestKey: requestKey(),
     clientId: 'client',
     receipt: second.receipt,
-    invisibleMs: 3_600_000,
+    invisibleMs: 10_000,
   }
   expect(await after(() => sim.broker.operations.changeInvisible(retry))).toBe(1)
   expect(await sim.finish(poll())).toHaveLength(1)

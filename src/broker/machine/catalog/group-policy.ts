@@ -41,6 +41,11 @@ export interface GroupPolicy extends GroupAttributes {
 
 export const DEFAULT_BACKOFF: RetryBackoff = { kind: 'default' }
 
+/** RocketMQ's redelivery delays. Classic consumers skip the first two. */
+export const DEFAULT_DELAYS_S: readonly number[] = [
+  1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1200, 1800, 3600, 7200,
+]
+
 const FIFO = 1
 const EXCLUSIVE = 2
 
@@ -65,6 +70,15 @@ export function backoffMs(backoff: RetryBackoff, retries: number): number | unde
     factor = Math.min(factor * factor, BACKOFF_MS_MAX)
   }
   return Math.round(Math.min(delayMs, backoff.maxMs))
+}
+
+/** Whether clients wait for this time after so many retries. Some round it to whole seconds, and classic ones ignore the back-off. */
+export function isRetryDelay(backoff: RetryBackoff, retries: number, ms: number): boolean {
+  const usualMs = (at: number): number =>
+    1_000 * (DEFAULT_DELAYS_S[Math.min(at, DEFAULT_DELAYS_S.length - 1)] ?? 0)
+  return (
+    Math.abs(ms - (backoffMs(backoff, retries) ?? usualMs(retries))) < 1_000 || ms === usualMs(retries + 2)
+  )
 }
 
 /** The effective attributes, including defaults. */

@@ -121,6 +121,7 @@ export function hold(
   claim.autoRenew = autoRenew
   claim.mayBePostponed = false
   claim.receivedForMs = 0
+  claim.awaitsRetry = false
   moveTo(state, claim, visibleAt)
 }
 

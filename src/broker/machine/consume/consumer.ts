@@ -188,6 +188,8 @@ export class Claim extends Row implements Opened {
   mayBePostponed = false
   /** The invisible time of the receive, or 0 until the receiver changes it. Not stored; it decides only `mayBePostponed`. */
   receivedForMs = 0
+  /** The receiver has certainly asked for a retry, so the in-flight limit does not count the message. Not stored. */
+  awaitsRetry = false
   /** The batch that it was delivered in; `undefined` if it has no holder. */
   batch: ClaimBatch | undefined
   /** In a FIFO group: the message's lane. `place` is its order within the lane. */

@@ -18,6 +18,7 @@ import type {
   Renew,
   Reply,
 } from '../commands.ts'
+import { DEFAULT_BACKOFF, isRetryDelay } from '../catalog/group-policy.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import type { ClaimRepeat, Expire } from './consume-commands.ts'
 import {
@@ -28,7 +29,7 @@ import {
   type Range,
   UNCOUNTED_MAX,
 } from './consumer.ts'
-import { deliveryNumber, resetsOf } from './delivery-number.ts'
+import { attemptOf, deliveryNumber, resetsOf } from './delivery-number.ts'
 import {
   ackOutOfOrder,
   addClaim,
@@ -285,7 +286,7 @@ export function changeInvisible(state: MachineState, command: ChangeInvisible): 
   const valid = held !== undefined
   const deadline = valid ? ((state.timeWithLeader + command.invisibleMs) as Millis) : NO_DEADLINE
   if (held !== undefined) {
-    noteRetryOrRenewal(held, command.invisibleMs, state.timeWithLeader)
+    noteRetryOrRenewal(state, held, command)
     held.autoRenew = false
     if (command.suspend === true) suspend(held)
     // The receiver gives up the last attempt, so the dead letter must not wait for a late acknowledgement.
@@ -300,11 +301,21 @@ export function changeInvisible(state: MachineState, command: ChangeInvisible): 
 /**
  * The protocols have one call for a retry and for more time. A receiver is taken to renew if it repeats the invisible time of
  * its receive after a tenth of that time. The bound is low because a client can count from the start of its long poll.
+ * A retry is certain only after a push, or with the group's retry delay.
  */
-function noteRetryOrRenewal(held: Claim, invisibleMs: number, now: Millis): void {
+function noteRetryOrRenewal(
+  state: MachineState,
+  held: Claim,
+  { invisibleMs, suspend: isSuspended }: ChangeInvisible,
+): void {
+  const now = state.timeWithLeader
   held.receivedForMs ||= held.visibleAt - held.firstClaimedAt
   const isRenewal = invisibleMs === held.receivedForMs && now - held.firstClaimedAt >= invisibleMs / 10
   held.mayBePostponed = held.autoRenew || !isRenewal
+  const backoff = state.groups.byId.get(held.consumer.groupId)?.policy.backoff ?? DEFAULT_BACKOFF
+  const retries = Math.max(0, attemptOf(held.attempt) - held.uncounted - 1)
+  held.awaitsRetry =
+    held.autoRenew || isSuspended === true || (!isRenewal && isRetryDelay(backoff, retries, invisibleMs))
 }
 
 /** Excludes the delivery from the attempt count, only once however often it is suspended. */

@@ -258,7 +258,7 @@ export abstract class ClaimReads extends ConsumerReads {
 function isHeld(claim: Claim, time: number): boolean {
   if (claim.batch === undefined || claim.visibleAt <= time) return false
   if (!hasDeadline(claim.visibleAt) || !isHandedBack(claim)) return true
-  return claim.receivedForMs === 0 && time < claim.firstClaimedAt + LOADED_HELD_MS
+  return claim.receivedForMs === 0 ? time < claim.firstClaimedAt + LOADED_HELD_MS : !claim.awaitsRetry
 }
 
 function isHandedBack({ batch, mayBePostponed, autoRenew }: Claim): boolean {

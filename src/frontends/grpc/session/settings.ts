@@ -14,6 +14,7 @@ import {
 } from '../../../base/limits.ts'
 import {
   attributesOf,
+  DEFAULT_DELAYS_S,
   type GroupPolicy,
   plainPolicy,
   type RetryBackoff,
@@ -29,11 +30,6 @@ const CONSUMER_BACKOFF = { initialMs: 5000, maxMs: 2 * 3600_000, multiplier: 2 }
 const DEFAULT_POLICY = plainPolicy(DELIVERY_ATTEMPTS_DEFAULT)
 /** No client needs a longer list. */
 const DELAYS_MAX = 64
-
-/** RocketMQ's redelivery delays. */
-const DELAYS_S: readonly number[] = [
-  1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1200, 1800, 3600, 7200,
-]
 
 /** The last Node client version that misreads the seconds of a backoff as milliseconds. */
 const NODE_UNIT_FAULT_LAST = [1, 0, 8] as const
@@ -97,7 +93,7 @@ function consumerBackoff({ userAgent }: Settings, { attemptsMax, backoff }: Grou
 
 /** The delays in order. The last one applies to all further deliveries. */
 function delaysMsOf(backoff: RetryBackoff, attemptsMax: number): readonly number[] {
-  if (backoff.kind === 'default') return DELAYS_S.map((seconds) => seconds * 1000)
+  if (backoff.kind === 'default') return DEFAULT_DELAYS_S.map((seconds) => seconds * 1000)
   if (backoff.kind === 'list') return backoff.delaysMs
   const { initialMs, maxMs, multiplierThousandths } = backoff
   const delays: number[] = [initialMs]
