@@ -314,3 +314,17 @@ test('a copy that was stored without the attribute gets it by an update, while i
   expect((await sim.finish(waiting)).map(bodyText)).toEqual(['a1'])
   expect(sim.broker.machine.faults()).toEqual([])
 })
+
+test('a group that became a wildcard group keeps its limit and its messages over a restart', async () => {
+  const world = await start({ liteWildcard: false, inFlightMax: 1 })
+  await world.sync('one', [], { action: 'replace' })
+  await world.send('a', ['a1'])
+  await world.send('b', ['b1'])
+  await world.sim.finish(world.sim.admin.updateGroup(GROUP))
+  const held = await world.receive('one', { invisibleMs: 60_000 })
+  world.sim.crash(new Prng(1))
+  const later = await LiteWorld.start({ after: world.sim })
+  expect([held.map(bodyText), await later.take('two')]).toEqual([['a1'], []])
+  await later.ack(held)
+  expect([await later.take('two'), later.sim.broker.machine.faults()]).toEqual([['b1'], []])
+})
