@@ -8,7 +8,7 @@ import {
   PRIORITY_FACTOR_MAX,
   QUEUES_PER_SMALL_TOPIC_MAX,
 } from '../limits.ts'
-import { type Attributes, type Settings, settingsIn } from './attribute.ts'
+import { type Attributes, defaultsAboveLevel, type Settings, settingsIn } from './attribute.ts'
 
 const ATTEMPTS_HELP = 'delivery attempts before a message becomes a dead letter'
 const FACTOR_HELP = `percentage of receives served by priority (initially ${PRIORITY_FACTOR_MAX})`
@@ -269,4 +269,13 @@ export function groupSettingsIn(message: Partial<GroupSettings> | null): Omit<Gr
   const backoff = { backoffDelaysMs, backoffInitialMs, backoffMaxMs, backoffMultiplier }
   const { lossyFilters: _, ...settings } = settingsIn(GROUP_ATTRIBUTES, message)
   return { ...settings, ...backoff }
+}
+
+/**
+ * Omits the options that state a format level, which each broker group then keeps. An update must not resend them, because the
+ * copies differ while one broker group is below that level.
+ */
+export function withoutLeveledOptions<T extends object>(settings: T): T {
+  const leveled = defaultsAboveLevel(GROUP_OPTIONS, 0)
+  return Object.fromEntries(Object.entries(settings).filter(([key]) => !(key in leveled))) as T
 }

@@ -1,19 +1,14 @@
 /** `group create|list|describe|delete` for consumer groups. */
 import { type Command, Option } from 'commander'
 import { QUEUE_GROUP_PREFIX } from '../../base/amqp/names.ts'
-import {
-  aboveLevel,
-  defaultsAboveLevel,
-  entriesOf,
-  type Given,
-  withDefaults,
-} from '../../base/attributes/attribute.ts'
+import { aboveLevel, entriesOf, type Given, withDefaults } from '../../base/attributes/attribute.ts'
 import {
   type BackoffSettings,
   GROUP_ATTRIBUTES,
   GROUP_DELIVERY,
   GROUP_OPTIONS,
   groupSettingsIn,
+  withoutLeveledOptions,
 } from '../../base/attributes/group.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { GroupDescription, GroupQueueStatus, GroupSummary } from '../../rpc/generated/admin-types.ts'
@@ -136,7 +131,7 @@ async function update(name: string, options: UpdateOptions): Promise<void> {
       // What is not given stays: the call itself sets the whole policy.
       const { summary } = await client.call('DescribeGroup', { name })
       const given = { ...options.backoff, ...attributesIn(GROUP_ATTRIBUTES, options) }
-      await client.call('UpdateGroup', { name, ...withoutLate(groupSettingsIn(summary)), ...given })
+      await client.call('UpdateGroup', { name, ...withoutLeveledOptions(groupSettingsIn(summary)), ...given })
       await requireStored(
         given,
         () => client.call('DescribeGroup', { name }),
@@ -145,12 +140,6 @@ async function update(name: string, options: UpdateOptions): Promise<void> {
     }),
   )
   say(options.json === true ? JSON.stringify({ updated: name }) : `Updated consumer group ${name}.`)
-}
-
-/** Each broker group keeps these attributes if they are omitted. The copies differ while one of them is below level 18. */
-function withoutLate<Settings extends object>(settings: Settings): Settings {
-  const late = defaultsAboveLevel(GROUP_OPTIONS, 0)
-  return Object.fromEntries(Object.entries(settings).filter(([key]) => !(key in late))) as Settings
 }
 
 /** A member of an earlier release ignores the fields that it does not know, and reports success. */

@@ -23,7 +23,7 @@ import { interruptedSwitch, lostMajority, SUPERSEDED } from './situations.ts'
 
 export const SITES_PAGE = 'docs/operating/second-site.md'
 
-const TLS_LINK_ADVICE = `correct peerTls.mode or the certificates of these members, and send them SIGHUP (${runbook('peer-tls-fails')})`
+const TLS_LINK_ADVICE = `correct peerTls.mode or the certificates of these members, and send them SIGHUP; replace a member whose key is revoked (${runbook('peer-tls-fails')})`
 
 export const GROUP_DECLARATIONS = {
   'no-member-answers': declared({

@@ -28,7 +28,6 @@ import type { MachineView } from '../../broker/api/state.ts'
 import { LOSSY_FILTERS_LEVEL, TAGGED_ATTRIBUTES_LEVEL } from '../../broker/machine/levels.ts'
 import type { GroupLinks, TopicRoutes } from './api.ts'
 import type { Call } from '../calls/call.ts'
-import type { Calls } from '../calls/calls.ts'
 import { codecOf } from '../calls/codecs.ts'
 import { FIELDS_TO_NUMBERS, FIELDS_TO_PAYLOAD } from '../calls/sizes.ts'
 
@@ -165,17 +164,6 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
       throw error
     }
   }
-}
-
-/** One broker group's copy of a consumer group, with all attributes. Throws `BrokerError`. */
-export async function copyAt(
-  calls: Calls,
-  brokerGroup: string,
-  group: string,
-  topic: string,
-): Promise<ConsumerGroupCopy | undefined> {
-  const request = { group, topic, knownFlags: READS_TOPIC | AUTOMATIC | TAGGED_ATTRIBUTES }
-  return (await calls.toLeader(COPIES_CALL, request, { group: brokerGroup }))[0]
 }
 
 function encodeCopy(copy: ConsumerGroupCopy): Uint8Array {

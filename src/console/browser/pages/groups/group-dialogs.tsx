@@ -1,7 +1,12 @@
 /** Creating, editing and deleting a consumer group. */
 import type { JSX } from 'preact'
-import { entriesOf } from '../../../../base/attributes/attribute.ts'
-import { type BackoffSettings, GROUP_ATTRIBUTES, GROUP_OPTIONS } from '../../../../base/attributes/group.ts'
+import { changes, entriesOf, settingsIn } from '../../../../base/attributes/attribute.ts'
+import {
+  type BackoffSettings,
+  GROUP_ATTRIBUTES,
+  GROUP_OPTIONS,
+  withoutLeveledOptions,
+} from '../../../../base/attributes/group.ts'
 import { GROUP_NAME_LENGTH_MAX } from '../../../../base/limits.ts'
 import type { GroupSummary } from '../../../../rpc/generated/admin-types.ts'
 import {
@@ -47,7 +52,12 @@ export function GroupDialog(props: {
     const liteBindTopic = form.parent.trim()
     const policy = { ...backoffOf(form), ...values(), ...(liteBindTopic !== '' && { liteBindTopic }) }
     if (group !== undefined) {
-      await rpc('dledger.v1.Admin/UpdateGroup', { name, ...policy })
+      const changed = changes(
+        GROUP_OPTIONS,
+        settingsIn(GROUP_OPTIONS, group),
+        settingsIn(GROUP_OPTIONS, policy),
+      )
+      await rpc('dledger.v1.Admin/UpdateGroup', { name, ...withoutLeveledOptions(policy), ...changed })
       return toast(shared.saved(name))
     }
     const { start, brokerGroups } = form
