@@ -110,11 +110,11 @@ export async function claimHosts(
   const missing = required.filter((host) => survey.unreachable.has(host))
   const { intent } = opened
   const { replaceRevision } = request
-  admit(
-    intent,
-    classifyDirectory(directory, listed, survey.records, replaceRevision),
-    classifyAccess(missing, survey, scope),
-  )
+  const classify = (hosts: readonly string[], records: Records): Situation => {
+    const situation = classifyDirectory(directory, hosts, records, replaceRevision)
+    return situation.directory?.is === 'outdated' && !scope.appliesFile ? {} : situation
+  }
+  admit(intent, classify(listed, survey.records), classifyAccess(missing, survey, scope))
   const seen = ownRecord(directory, listed, survey.records)
   // Edits that were never deployed describe no host.
   const deployment =
@@ -133,7 +133,7 @@ export async function claimHosts(
       ...[...held].flatMap(([host, one]) => (one ? [[host, one] as const] : [])),
     ])
     const applied = ownRecord(directory, present, records)
-    admit(intent, classifyDirectory(directory, present, records, replaceRevision))
+    admit(intent, classify(present, records))
     const isCurrent = applied === undefined || !isOutdated(directory, applied)
     const isTrusted = !scope.appliesFile && request.trustDirectory === true
     if (applied !== undefined && !scope.appliesFile && !isTrusted)
