@@ -215,7 +215,6 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ),
   ['broker/restore/copied-spans.ts', 'test/ops/resend exports moved, forwarded and resent messages'],
   ['admin/mqtt-totals.ts', 'test/frontends/mqtt/admin uses it through its service'],
-  ['ops/deploy/real-ports.ts', 'test/lab deploys real hosts'],
   ...[
     'observe/result-file.ts',
     'ops/bench/',
