@@ -135,7 +135,7 @@ test.for([
       using cluster = connectCluster(opened.deployment, opened.security)
       const asked = (await cluster.check()).flatMap(({ members }) => members.filter(({ status }) => status))
       expect(
-        asked.map(({ endpoint }) => endpoint.split(':')[0]).toSorted(),
+        asked.map(({ endpoint }): string => endpoint.split(':')[0]).toSorted(),
         'deploy signs no call for the stolen host',
       ).toEqual(HOSTS.filter((host) => host !== leader))
       await expect(run(survivor)).rejects.toThrow('would cut off a majority')
