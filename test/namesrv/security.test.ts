@@ -10,6 +10,8 @@ import { NameServerClients } from '../../src/namesrv/client.ts'
 import { NameServerSecurity } from '../../src/namesrv/security.ts'
 import { type NameServer, startNameServer } from '../../src/namesrv/server.ts'
 import type { RegisterRequest } from '../../src/rpc/generated/namesrv-types.ts'
+import { revokedKeysText } from '../../src/rpc/tls/revoked-keys.ts'
+import { ManualClock } from '../support/manual-clock.ts'
 import { createPki, memberOf, type TestCredentials } from '../support/test-pki.ts'
 import { silentLogger as logger } from './silent-logger.ts'
 import { steppedClock } from '../support/stepped-clock.ts'
@@ -152,4 +154,34 @@ test('a CA without a certificate also makes a name server verify members', async
   const apply = await security.prepare({ tls: { ca: join(folder, 'ca') } })
   apply()
   expect(security.relayTls.verifies).toBe(true)
+})
+
+test('a certificate without a CA also makes a name server verify members', async () => {
+  const security = new NameServerSecurity(true, clock, logger)
+  onTestFinished(() => security.close())
+  const apply = await security.prepare({ tls: { cert: tls.cert, key: tls.key } })
+  apply()
+  expect(security.relayTls.verifies).toBe(true)
+})
+
+test('the list of revoked keys takes effect with its configuration', async () => {
+  const security = new NameServerSecurity(true, clock, logger)
+  onTestFinished(() => security.close())
+  const revoked = join(folder, 'list')
+  writeFileSync(revoked, revokedKeysText(new Set(['c1'.repeat(32)])))
+  const apply = await security.prepare({ tls: { ...tls, revoked } })
+  expect(security.revocationReport.revokedKeyCount).toBe(0)
+  apply()
+  expect(security.revocationReport.revokedKeyCount).toBe(1)
+})
+
+test('a configuration with an unreadable list is refused, and its certificate is not polled', async () => {
+  const manual = new ManualClock()
+  manual.wallOffsetMs = clock.wall() - manual.wall()
+  const security = new NameServerSecurity(true, manual, logger)
+  onTestFinished(() => security.close())
+  await expect(security.prepare({ tls: { ...tls, revoked: join(folder, 'absent') } })).rejects.toThrow(
+    'tls.revoked',
+  )
+  expect(manual.timers).toBe(0)
 })

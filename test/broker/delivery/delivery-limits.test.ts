@@ -218,3 +218,48 @@ test('JMS links take turns, and a settlement wakes a link that waits for the in-
   expect(await world.woken(() => world.submit(settleOf(links[0], receipts)))).toContain(links[1].link)
   expect((await world.take(links[1])).receipts).toHaveLength(1)
 })
+
+test('a watcher of an empty topic takes no share from the other topics', async () => {
+  await start({ inFlightMax: 5 }, 20)
+  await fill('u', 0, 1)
+  await sim.finish(sim.receive({ topic: 'u' }))
+  expect(await sim.finish(sim.receive({ messagesMax: 1 }))).toHaveLength(1)
+  const watching = sim.broker.receivers.watchers.watch({
+    requestKey: requestKey(),
+    clientId: 'other',
+    group: 'g',
+    topic: 'u',
+    filter: ALL_MESSAGES,
+    messagesMax: 1,
+    invisibleMs: 1_000,
+    autoRenew: false,
+    pollUntilMono: sim.clock.mono() + 1_000,
+    signal: SIGNAL,
+  })
+  await sim.run(5)
+  expect(await sim.finish(sim.receive())).toHaveLength(4)
+  expect(await sim.finish(watching)).toBe('idle')
+})
+
+test('a message stops counting as held in the millisecond in which it becomes visible', async () => {
+  await start({ inFlightMax: 3 }, 3, 1)
+  await sim.finish(poll({ invisibleMs: 2_000 }))
+  const { machine } = sim.broker
+  const deadline = machine.nextDeadline(sim.clock.wall())
+  const heldAt = (time: number): number => machine.heldByGroup(machine.group('g').id, time).count
+  expect([heldAt(deadline - 1), heldAt(deadline)]).toEqual([3, 0])
+})
+
+test('a message that a JMS link holds stops counting neither with a restart nor with time', async () => {
+  await start({}, 0)
+  const world = AmqpWorld.on(sim)
+  await world.setAutoCreate(true)
+  const link = await world.attach()
+  await world.send(link.connection, ['m'])
+  expect((await world.take(link)).receipts).toHaveLength(1)
+  await sim.run(2_000, 100)
+  sim.crash(new Prng(1))
+  sim = await SimBroker.start({ after: sim })
+  const { machine } = sim.broker
+  expect(machine.heldByGroup(machine.group('JMS_QUEUE_q').id, sim.clock.wall() + 3_600_000).count).toBe(1)
+})

@@ -40,3 +40,12 @@ test('a further group inherits guarded metrics and the lack of name servers', as
   expect(member).toContain('nameServers: []')
   expect(member).toContain('metrics:\n  auth: true')
 })
+
+test.each([
+  [false, 1],
+  [true, 0],
+])('foreign name servers cause a warning only with a new CA (insecure: %s)', async (insecure, count) => {
+  const request = { ...REQUEST, out: temporaryDirectory(), nameServers: ['n:9876'], insecure }
+  const { warnings } = await init(request, new ManualClock())
+  expect(warnings.filter((text: string) => text.includes('has a new CA'))).toHaveLength(count)
+})

@@ -127,3 +127,15 @@ test('DLedger members with different broker names are one broker, whichever lead
   c.config = DLEDGER.replace('a:1', 'a:2')
   await expect(run(() => {}, undefined, 0)).rejects.toThrow('the old broker c has no master')
 })
+
+test('a change of the master does not hide a bug in the pass', async () => {
+  const [a, b] = [await replica(), await replica()]
+  const listed = { a: { 0: a.address, 1: b.address } }
+  const { run, read } = await cluster(listed)
+  const pass = (): never => {
+    listed.a = { 0: b.address, 1: a.address }
+    throw new TypeError('a bug')
+  }
+  await expect(run(pass)).rejects.toThrow('a bug')
+  expect(read).toEqual([a.address])
+})

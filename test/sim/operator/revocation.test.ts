@@ -168,3 +168,23 @@ test('a reinstalled host gets new keys once its certificates are deleted in the 
   expect(keysOn(world.hosts['a']).filter((key) => !stolen.includes(key))).toHaveLength(2)
   expect(listOn(world.hosts['a'])).toEqual(stolen.toSorted())
 })
+
+test('a replaced host is revoked by its name', async () => {
+  const world = await deployed()
+  const stolen = keysOn(world.hosts['a'])
+  const former = Object.entries(world.directories['conf'].files).filter(([name]) => name.startsWith('a/'))
+  await succeed(world, `power off a; ${REPLACE}`)
+  // The simulator discards the directories that a deploy retires.
+  for (const [name, text] of former) world.directories['conf'].files[`RETIRED/a-1${name.slice(1)}`] = text
+  await succeed(world, 'revoke conf --target a')
+  expect(listOn(world.hosts['g'])).toEqual(stolen.toSorted())
+})
+
+test('a directory that has missed new keys revokes a hash, but no host', async () => {
+  const world = await deployed()
+  const { files } = world.directories['copy']
+  files['b/namesrv.crt'] = files['b/member.crt']
+  expect((await checkedStep(world, 'revoke copy --target a'))?.error).toMatch(/b has other keys than/)
+  expect(listOn(world.hosts['c'])).toEqual([])
+  await succeed(world, `revoke copy --target ${CLIENT_KEY}`)
+})

@@ -42,7 +42,7 @@ export class Workstation implements Disposable {
   }
 }
 
-/** No command reads the files of replaced hosts, so they are dropped. */
+/** The files of replaced hosts are dropped. Only `cert revoke` reads them, and its test supplies them. */
 function filesIn(root: string, prefix: string): [string, string][] {
   return readdirSync(join(root, prefix), { withFileTypes: true }).flatMap((entry): [string, string][] => {
     const name = prefix + entry.name

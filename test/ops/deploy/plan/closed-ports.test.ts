@@ -65,3 +65,16 @@ test('a member that starts with the former program does not get metrics.auth', a
     ['1.2.0', true],
   ])
 })
+
+test('a member that joins before the upgrade of its host gets the unit that the host lacks', async () => {
+  const [model, deployment] = [new DeploymentModel(), deploymentOf('a, b, c', '{name: g1}')]
+  await model.deploy(deployment, '1.1.0')
+  const { identities, active, files } = model.host('c')
+  const unit = '/etc/systemd/system/dledger-broker@.service'
+  identities.delete('g1')
+  active.delete('dledger-broker@g1')
+  expect(files.delete(unit)).toBe(true)
+  const first = updatesIn((await model.plan(deployment, '1.2.0')).steps).find(({ host }) => host === 'c')
+  expect(first?.restarts).toEqual(['dledger-broker@g1'])
+  expect(first?.files.map(({ path }) => path)).toContain(unit)
+})

@@ -62,3 +62,8 @@ test('a name server has risks too', () => {
   const risks = nameServerRisks(`{tls: {${TLS}}, peerTls: {mode: required}}`, 'listen: 0.0.0.0:9876')
   expect(risks.map(({ key }) => key)).toEqual(['tls.cert', 'peerTls.mode', 'listen'])
 })
+
+test('metrics that stay guarded are no risk', () => {
+  const guarded = 'auth: {mode: enforce}, metrics: {auth: true}'
+  expect(keysOf(guarded, guarded)).toEqual([])
+})
