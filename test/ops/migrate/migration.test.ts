@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { RequestCode } from '../../../src/frontends/classic/codes.ts'
+import { RequestCode, ResponseCode } from '../../../src/frontends/classic/codes.ts'
 import type { AdminClient } from '../../../src/ops/clients/admin-client.ts'
 import { migrate } from '../../../src/ops/migrate/migration.ts'
 import { rocketmqServer } from './rocketmq-server.ts'
@@ -9,7 +9,7 @@ function emptyServer(config: string, brokerAddrTable: object = {}): Promise<stri
   const tables = { topicConfigTable: {}, subscriptionGroupTable: {}, offsetTable: {}, table: {} }
   const json = JSON.stringify({ ...tables, brokerAddrTable })
   return rocketmqServer((code) => ({
-    code: 0,
+    code: code === RequestCode.GET_TOPIC_STATS_INFO ? ResponseCode.TOPIC_NOT_EXIST : 0,
     body: Buffer.from(code === RequestCode.GET_BROKER_CONFIG ? `messageDelayLevel=1s\n${config}` : json),
   }))
 }
