@@ -6,6 +6,7 @@ import { Prng } from '../../../src/base/prng.ts'
 import type { GroupRequest } from '../../../src/broker/catalog/catalog-admin.ts'
 import { ALL_MESSAGES, TagFilter } from '../../../src/broker/filter/tag-filter.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../../../src/broker/leader-port.ts'
+import { loadMachine } from '../../../src/broker/load-machine.ts'
 import { groupRequest, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { AmqpWorld, settleOf, SIGNAL, takeOf } from '../support/amqp-world.ts'
 
@@ -250,16 +251,14 @@ test('a message stops counting as held in the millisecond in which it becomes vi
   expect([heldAt(deadline - 1), heldAt(deadline)]).toEqual([3, 0])
 })
 
-test('a message that a JMS link holds stops counting neither with a restart nor with time', async () => {
+test('a loaded claim of a JMS link counts as held, however old it is', async () => {
   await start({}, 0)
   const world = AmqpWorld.on(sim)
   await world.setAutoCreate(true)
   const link = await world.attach()
   await world.send(link.connection, ['m'])
   expect((await world.take(link)).receipts).toHaveLength(1)
-  await sim.run(2_000, 100)
-  sim.crash(new Prng(1))
-  sim = await SimBroker.start({ after: sim })
-  const { machine } = sim.broker
+  await sim.run(6_000, 100)
+  const { machine } = await loadMachine(sim.kv)
   expect(machine.heldByGroup(machine.group('JMS_QUEUE_q').id, sim.clock.wall() + 3_600_000).count).toBe(1)
 })
