@@ -6,6 +6,7 @@ import { Prng } from '../../../src/base/prng.ts'
 import type { GroupRequest } from '../../../src/broker/catalog/catalog-admin.ts'
 import { ALL_MESSAGES, TagFilter } from '../../../src/broker/filter/tag-filter.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../../../src/broker/leader-port.ts'
+import { loadMachine } from '../../../src/broker/load-machine.ts'
 import { groupRequest, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { AmqpWorld, settleOf, SIGNAL, takeOf } from '../support/amqp-world.ts'
 
@@ -235,4 +236,47 @@ test('JMS links take turns, and a settlement wakes a link that waits for the in-
   expect(await world.submit(takeOf(links[1]))).toMatchObject([{ refusal: 'limit' }])
   expect(await world.woken(() => world.submit(settleOf(links[0], receipts)))).toContain(links[1].link)
   expect((await world.take(links[1])).receipts).toHaveLength(1)
+})
+
+test('a watcher of an empty topic takes no share from the other topics', async () => {
+  await start({ inFlightMax: 5 }, 20)
+  await fill('u', 0, 1)
+  await sim.finish(sim.receive({ topic: 'u' }))
+  expect(await sim.finish(sim.receive({ messagesMax: 1 }))).toHaveLength(1)
+  const watching = sim.broker.receivers.watchers.watch({
+    requestKey: requestKey(),
+    clientId: 'other',
+    group: 'g',
+    topic: 'u',
+    filter: ALL_MESSAGES,
+    messagesMax: 1,
+    invisibleMs: 1_000,
+    autoRenew: false,
+    pollUntilMono: sim.clock.mono() + 1_000,
+    signal: SIGNAL,
+  })
+  await sim.run(5)
+  expect(await sim.finish(sim.receive())).toHaveLength(4)
+  expect(await sim.finish(watching)).toBe('idle')
+})
+
+test('a message stops counting as held in the millisecond in which it becomes visible', async () => {
+  await start({ inFlightMax: 3 }, 3, 1)
+  await sim.finish(poll({ invisibleMs: 2_000 }))
+  const { machine } = sim.broker
+  const deadline = machine.nextDeadline(sim.clock.wall())
+  const heldAt = (time: number): number => machine.heldByGroup(machine.group('g').id, time).count
+  expect([heldAt(deadline - 1), heldAt(deadline)]).toEqual([3, 0])
+})
+
+test('a loaded claim of a JMS link counts as held, however old it is', async () => {
+  await start({}, 0)
+  const world = AmqpWorld.on(sim)
+  await world.setAutoCreate(true)
+  const link = await world.attach()
+  await world.send(link.connection, ['m'])
+  expect((await world.take(link)).receipts).toHaveLength(1)
+  await sim.run(6_000, 100)
+  const { machine } = await loadMachine(sim.kv)
+  expect(machine.heldByGroup(machine.group('JMS_QUEUE_q').id, sim.clock.wall() + 3_600_000).count).toBe(1)
 })
