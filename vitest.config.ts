@@ -9,6 +9,7 @@ import { timesReporter } from './test/support/times-reporter.ts'
 const ISOLATED = [
   'store/{level-kv,real-clock}',
   'observe/*',
+  'rpc/abortable-target',
   'member/memory/process-memory',
   'console/browser/core/poller',
   'jepsen-like/fault-context',
@@ -30,6 +31,7 @@ const LINUX = [
   // OpenSSL.
   'dledger/peers/cluster-channel',
   'ops/deployment/cert-files',
+  'ops/revoke/revoke-in-file',
   'rpc/tls/{authority,certificate,tls-material,tls-options}',
   // Named pipes, /dev/full, /dev/shm and /proc.
   'observe/{log-output,log-output-files}',
