@@ -140,7 +140,14 @@ test('the first user follows credentials that the cluster accepts, without the C
   facts.firstUserHash = createHash('sha256').update(facts.files.get(path)).digest('hex')
   const { credentials } = await resolveSecurity({ profile: directory }, {})
   const needed = (administrator, replacesFirstUser: boolean) =>
-    neededSecrets(set, 'a', facts, { directory, tlsNames: [], nowMs: 0, administrator, replacesFirstUser })
+    neededSecrets(set, 'a', facts, {
+      directory,
+      revoked: new Set(),
+      tlsNames: [],
+      nowMs: 0,
+      administrator,
+      replacesFirstUser,
+    })
   const rotated = { ...credentials, secretKey: 'rotated' }
   expect([await needed(credentials, true), await needed(rotated, false)]).toEqual([[], []])
   expect(await needed(rotated, true)).toEqual([
