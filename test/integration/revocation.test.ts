@@ -2,10 +2,12 @@
 import { type ChildProcess, execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { basename, join } from 'node:path'
 import { connect, type TLSSocket } from 'node:tls'
+import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { parseDocument } from 'yaml'
 import { serverPorts } from '../../harness/ports.ts'
 import { PROGRAM, sendSignal, startLogged } from '../../harness/processes.ts'
@@ -22,8 +24,8 @@ import { revoke, type RevokePorts } from '../../src/ops/revoke/revoke.ts'
 import { TlsDirectory } from '../rpc/tls/tls-directory.ts'
 import { cli } from './programs.ts'
 
-/** 127.0.0.2 to 127.0.0.4 in a form that the resolver accepts, because a deployment cannot list loopback addresses. */
-const HOSTS = ['0x7f000002', '0x7f000003', '0x7f000004']
+const HOSTS = ['vm2.test', 'vm3.test', 'vm4.test']
+const RESOLVER = fileURLToPath(new URL('test-hosts.cjs', import.meta.url))
 const PORT_FLAGS = [
   'port',
   'remoting-port',
@@ -34,6 +36,13 @@ const PORT_FLAGS = [
   'amqp-port',
 ]
 const CLOSED_FLAGS = ' --offline-ca --metrics-auth --no-name-servers'
+
+beforeAll(() => {
+  createRequire(import.meta.url)(RESOLVER)
+  vi.stubEnv('NODE_OPTIONS', `--require ${JSON.stringify(RESOLVER)}`)
+})
+
+afterAll(() => void vi.unstubAllEnvs())
 
 function localPorts(directory: TlsDirectory, lines: string[]): RevokePorts {
   const agent: Partial<HostAgent> = {
