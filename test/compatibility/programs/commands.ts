@@ -34,7 +34,8 @@ async function observeHelp(run: Run, path: readonly string[]): Promise<void> {
   )
   expect(flags.map(([flag]) => flag)).toContain('--help')
   run.record(['dledger', ...path].join(' '), Object.fromEntries(flags))
-  const [, list = ''] = stdout.split('\nCommands:\n')
-  for (const [, command = ''] of list.matchAll(/^ {2}(?!help )([a-z-]+)/gm))
+  // The headings of the commands differ between releases.
+  const [, list = ''] = stdout.split(/^Usage: .*\[command\]$/m)
+  for (const [, command = ''] of list.matchAll(/^ {2}(?!help |dledger )([a-z][a-z-]*)/gm))
     await observeHelp(run, [...path, command])
 }
