@@ -39,7 +39,7 @@ const CLOSED_FLAGS = ' --offline-ca --metrics-auth --no-name-servers'
 
 beforeAll(() => {
   createRequire(import.meta.url)(RESOLVER)
-  vi.stubEnv('NODE_OPTIONS', `--require ${JSON.stringify(RESOLVER)}`)
+  vi.stubEnv('NODE_OPTIONS', `--require "${RESOLVER}"`)
 })
 
 afterAll(() => void vi.unstubAllEnvs())
