@@ -81,7 +81,7 @@ interface ScanStart {
   readonly position: LogPosition
   /** The entry that holds `position`. The claims of waiting consumers are in the entry of the send. */
   readonly entry?: { readonly position: LogPosition; readonly body: Uint8Array } | undefined
-  /** Retention has deleted entries that followed the message. */
+  /** The scan may begin after entries that followed the message, for example because retention has deleted them. */
   readonly isLate: boolean
 }
 
@@ -305,15 +305,14 @@ export class QueryAdmin {
     const floor = view.floors.position
     if (sinceSeconds > 0) {
       const start = await positionByTime(bodiesFrom, floor, 1_000 * sinceSeconds)
-      return { position: start, isLate: start === floor && floor > 0 }
+      // After the clock was set back, the search can end beyond the message.
+      const isSetBack = 1_000 * sinceSeconds > view.now
+      return { position: start, isLate: isSetBack || (start === floor && floor > 0) }
     }
     // The page keeps the original position of a message that was moved.
     if (position < floor) return { position: floor, isLate: true }
-    return {
-      position: position as LogPosition,
-      entry: await bodyAround(position as LogPosition),
-      isLate: false,
-    }
+    const entry = await bodyAround(position as LogPosition)
+    return { position: position as LogPosition, entry, isLate: entry === undefined }
   }
 
   async #deadLetter(
