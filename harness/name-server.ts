@@ -46,6 +46,11 @@ export class NameServerProcess {
     this.#process = startLogged([program, 'namesrv', '-c', this.#configFile], this.#logFile, prefix, node)
   }
 
+  /** Resolves when the name server has started for the first time. Otherwise it rejects with the log. */
+  async ready(): Promise<void> {
+    await this.#logged('name server ready', 0)
+  }
+
   /** Replaces all keys but `listen`, and resolves when the name server has applied them. */
   async reload(keys: ConfigKeys): Promise<void> {
     const logLength = await this.#logged('name server ready', 0)

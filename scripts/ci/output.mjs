@@ -45,7 +45,12 @@ export function judge(output, exitFault, { isStatic = false, isPartial = false }
 function vitestErrorOf(lines) {
   const end = lines.findIndex((line) => FAILURE.test(line) || line.startsWith('⎯'))
   const [message, ...rest] = end < 0 ? lines : lines.slice(0, end)
-  const differences = rest.filter((line) => /^[-+] /.test(line)).slice(0, DIFFERENCE_LINES_MAX)
   const place = rest.find((line) => line.startsWith(' ❯ '))
-  return [message ?? [], differences, place ?? []].flat()
+  // Values of different types, such as a text and a pattern, are printed whole under these labels.
+  const valuesStart = rest.findIndex((line) => line.trimEnd() === '- Expected:')
+  const differences =
+    valuesStart < 0
+      ? rest.filter((line) => /^[-+] /.test(line))
+      : rest.slice(valuesStart, place === undefined ? undefined : rest.indexOf(place))
+  return [message ?? [], differences.slice(0, DIFFERENCE_LINES_MAX), place ?? []].flat()
 }

@@ -31,6 +31,15 @@ test('the report has the place of each failed assertion and the start of its dif
   expect(report).toContain('|+ 12|❯ c.ts:3:4\n')
 })
 
+test('the report has the start of a received text that vitest prints without a difference', async () => {
+  const texts = `- Expected:\\n/a/\\n\\n+ Received:\\n"b\\n  warn c"\\n`
+  const { output } = await repository({
+    bad: `printf ' FAIL  a\\nError: b\\n${texts} ❯ a.ts:1:2\\n  1| code\\n'; exit 1`,
+  }).run()
+  const report = output.slice(output.lastIndexOf('bad ended')).replace(/\n +/g, '|')
+  expect(report).toContain('Error: b|- Expected:|/a/|+ Received:|"b|warn c"|❯ a.ts:1:2\n')
+})
+
 test('a part fails if it runs no test, skips one, hides a failure, crashes or exceeds its time', async () => {
   const { output } = await repository({
     silent: 'true',

@@ -92,6 +92,7 @@ test('a dead name server is a warning that ends when it is started', async () =>
   expect(warned.code).toBe(0)
   expect(warned.text).toContain(`start name server ${nameServer.address}`)
   nameServer.start()
+  await nameServer.ready()
   await statusShows(/is HEALTHY.*\n\nMEMBER/)
 })
 

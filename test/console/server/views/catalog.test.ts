@@ -116,6 +116,7 @@ test('lag is divided into ready, in flight and retrying, and has the age of the 
   await sim.finish(rpc.call('dledger.v1.Admin/CreateGroup', { name: 'a-idle' }))
   const { total, dead } = await run(groupView, { name: 'g' })
   expect({ ...total, dead }).toMatchObject({ lag: 5, ready: 3, inFlight: 2, retrying: 0, dead: 0 })
+  expect((await run(topicView, { name: 't' })).lag).toBe(5)
   expect(total.lagMs).toBeGreaterThanOrEqual(50_000)
   expect(total.lagMs).toBeLessThanOrEqual(sim.broker.storeTime() - firstMs)
   await sim.run(11_000, 100)

@@ -5,8 +5,7 @@ import { groupView, topicView } from '../../../../src/console/server/views/catal
 
 const { signal } = new AbortController()
 const QUEUE = { topic: 't', queueId: 0, committed: 0, cursor: 0, nextOffset: 5, inFlight: 0, lag: 5 }
-/** The group has a lag of 2 more in lite topics that its description does not list. */
-const GROUP = { summary: { name: 'g', lag: 7 }, queues: [QUEUE], losses: [] }
+const GROUP = { summary: { name: 'g', lag: 5 }, queues: [QUEUE], losses: [] }
 const TOPIC = { summary: { name: 't' }, groups: ['g'], queues: [], liteTopics: [], liteTopicCount: 0 }
 
 function rpcOf(script: Readonly<Record<string, object>>): Rpc {
@@ -14,10 +13,12 @@ function rpcOf(script: Readonly<Record<string, object>>): Rpc {
 }
 
 test.each([
-  [0, 5],
-  [1, null],
-])('beside unlisted lite topics, a topic with %i lite topics has the lag %s', async (liteTopicCount, lag) => {
-  const rpc = rpcOf({ DescribeTopic: { ...TOPIC, liteTopicCount }, DescribeGroup: GROUP })
+  ['is the sum of its subscriptions', {}, 7],
+  ['is unknown if they fill more than one page', { next: 'h' }, null],
+  ['is unknown if a broker group did not answer', { coverage: { missing: [{ brokerGroup: 'b' }] } }, null],
+])('the lag of a topic %s', async (_, fields, lag) => {
+  const ListSubscriptions = { subscriptions: [{ backlog: 5 }, { backlog: 2 }], next: '', ...fields }
+  const rpc = rpcOf({ DescribeTopic: TOPIC, ListSubscriptions })
   expect(await topicView.run(rpc, topicView.request.parse({ name: 't' }), signal)).toMatchObject({ lag })
 })
 
