@@ -1,4 +1,4 @@
-/** Counts what a message of each protocol costs three members, and checks or rewrites the record (docs/internals/performance.md). */
+/** Counts what a message of each protocol costs three members, and checks or rewrites the record (bench/profiling.md). */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

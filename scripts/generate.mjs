@@ -1,7 +1,7 @@
 /**
  * `npm run generate`: writes all generated source, which is the proto types and definitions, the SQL filter parser
  * and the scan kernel. Generated files are committed and live in directories named `generated`.
- * test/generated.test.ts fails when they are stale. The script also rewrites the generated parts of the manual.
+ * test/repository/generated.test.ts fails when they are stale. The script also rewrites the generated parts of the manual.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

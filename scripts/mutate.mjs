@@ -1,10 +1,12 @@
-/** `npm run mutate`: sets the project up and runs the tests against a sample of generated bugs (test/mutate/run.ts). */
+/** `npm run mutate`: sets the project up and runs the tests against a sample of generated bugs (test/tools/mutate/run.ts). */
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { compileTool, ROOT, setUp } from './setup.mjs'
 
 setUp()
-compileTool(['test/mutate'], ['test/mutate', 'jepsen-like/builds'], 'dist-mutate')
-const { main } = await import(pathToFileURL(join(ROOT, 'dist-mutate', 'test', 'mutate', 'run.js')).href)
+compileTool(['test/tools/mutate'], ['test/tools/mutate', 'jepsen-like/builds'], 'dist-mutate')
+const { main } = await import(
+  pathToFileURL(join(ROOT, 'dist-mutate', 'test', 'tools', 'mutate', 'run.js')).href
+)
 // A test process that was killed can leave handles of vitest open.
 process.exit(await main(process.argv.slice(2)))

@@ -13,9 +13,9 @@ const DIRECTORIES = [
   'test/frontends/admin',
   'test/health/advice',
   'test/health/findings',
-  'test/kubernetes',
-  'test/ci',
-  'test/manual',
+  'test/suites/kubernetes',
+  'test/tools/ci',
+  'test/repository/manual',
 ]
 
 /** Compiles the `reference.ts` of each directory and updates its page, or each of its `PAGES`, in place. */

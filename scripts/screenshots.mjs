@@ -9,6 +9,11 @@ if (directory === undefined || directory.startsWith('-')) {
 }
 setUp()
 process.exitCode = runNode(
-  [join(ROOT, 'node_modules', 'vitest', 'vitest.mjs'), 'run', 'test/browser/pages.test.ts', ...filters],
+  [
+    join(ROOT, 'node_modules', 'vitest', 'vitest.mjs'),
+    'run',
+    'test/suites/browser/pages.test.ts',
+    ...filters,
+  ],
   { DLEDGER_SCREENSHOTS: resolve(process.env.INIT_CWD ?? '.', directory) },
 )

@@ -7,7 +7,7 @@ import { Driver } from '../job/driver.ts'
 
 const SOURCES = join(projectFolder(), 'bench', 'stock')
 /** The module that pins the version of the Go client. */
-const GO_MODULE = join(projectFolder(), 'test', 'interop', 'go')
+const GO_MODULE = join(projectFolder(), 'test', 'suites', 'interop', 'go')
 const JVM = ['-Xms1g', '-Xmx1g', '-XX:+UseParallelGC']
 
 export const CLIENTS = [

@@ -26,7 +26,7 @@ export function flipBits(
 }
 
 /**
- * Files with two copies of their content, and the offset of each copy (docs/reference/storage-formats.md). The first
+ * Files with two copies of their content, and the offset of each copy (src/dledger/storage-formats.md). The first
  * `COPY_BYTES` of a copy are significant.
  */
 const COPIES = [

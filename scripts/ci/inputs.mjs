@@ -7,15 +7,15 @@
  * @property {boolean} [plantsBugs] The command takes `--files`, and then plants only the bugs in these source files.
  */
 
-const PROSE = /^docs\/|^[^/]+\.md$|^LICENSE$/
+const PROSE = /^docs\/|\.md$|^LICENSE$/
 const MANIFESTS = /^deploy\//
 const BENCHMARKS = /^bench\//
 const CONSOLE_PAGES = /^src\/console\/browser\//
-const SIMULATORS = /^test\/(sim|mutants)\//
+const SIMULATORS = /^test\/(sim|tools\/mutants)\//
 /** No file imports a test file. */
 const TEST_FILES = /\.test\.ts$/
 /** The test files that are neither simulations nor reference models. */
-const ORDINARY_TEST_FILES = /^test\/(?!sim\/).*(?<!model)\.test\.ts$/
+const ORDINARY_TEST_FILES = /^test\/(?!sim\/).*(?<!model|model\.slow)\.test\.ts$/
 /** The code that serves messages, and its unit tests. The simulators and the chaos runs cover it. */
 const DATA_PATH =
   /^(src|test)\/(raft|broker|routing|dledger\/(replication|relay)|frontends\/(amqp|classic|grpc|http|ledger|mqtt))\//
@@ -37,7 +37,7 @@ const INPUTS = [
   // The guard reads the changelog, and the reference of the metrics.
   { parts: /^compatibility$/, ignores: [/^docs\/(?!reference\/)/, MANIFESTS, BENCHMARKS, CONSOLE_PAGES, SIMULATORS] },
   // These parts run the commands of docs/operating.
-  { parts: /^(lab-\d+|compose|kubelet)$/, ignores: [/^docs\/(?!operating\/)|^[^/]+\.md$/, /^test\/(?!lab\/|machines\/).*\.test\.ts$/, BENCHMARKS, CONSOLE_PAGES, SIMULATORS, DATA_PATH] },
+  { parts: /^(lab-\d+|compose|kubelet)$/, ignores: [/^docs\/(?!operating\/)|^(?!docs\/).*\.md$/, /^test\/(?!suites\/(lab|containers)\/).*\.test\.ts$/, BENCHMARKS, CONSOLE_PAGES, SIMULATORS, DATA_PATH] },
 ]
 
 /**

@@ -62,7 +62,7 @@ export function partsOf(isFull, seed) {
 // biome-ignore format: one part per line
 function samples() {
   return lane('processes', [
-    part('compatibility', 1200, `${LTS} ${VITEST} compatibility test/compatibility/releases.test.ts`),
+    part('compatibility', 1200, `${LTS} ${VITEST} compatibility test/suites/compatibility/releases.test.ts`),
     part('jepsen', 1500, `${JEPSEN} campaign --ci --seed 1 --rate 150 --sample 2`),
     part('jepsen-mqtt-jms', 900, `${JEPSEN} --ci --seed 1 --rate 100 --workload mqtt,jms,shop --once --time 5 --nemesis transfer-leader,kill-leader,kill-follower`),
     part('interop', 1200, `${INTEROP} --ci --language node`),
@@ -118,14 +118,14 @@ function sharedCampaigns(seed) {
       part('compatibility', 2400, `OLDER_RELEASE=all ${LTS} ${VITEST} compatibility`),
       part('upgrade', 2400, `${LTS} ${VITEST} upgrade`),
       part('upgrade-classic', 1800, `${INTEROP} --classic --upgrade --client java4,java5,go`),
-      part('cli-groups', 1800, `CLI_GROUPS=2 ${LTS} ${VITEST} integration $(grep -l cli-cluster.ts test/integration/*.test.ts)`),
+      part('cli-groups', 1800, `CLI_GROUPS=2 ${LTS} ${VITEST} integration $(grep -l cli-cluster.ts test/suites/integration/*.test.ts)`),
       part('jepsen-failovers', 1800, `${JEPSEN} --ci --seed 1 --rate 40 --sites 2 --workload failover --once --nemesis site-failover,site-failover-split,site-failover,site-switch`),
       part('jepsen-stores', 1800, `${JEPSEN} --ci --seed ${seed} --time 180 --rate 100 --workload store,store-elected --once --nemesis ${LEADER_FAULTS},kill-leader,kill-follower,pause-follower,transfer-leader,power-cut-all`),
       part('classic', 3000, `${INTEROP} --classic --old`),
       part('classic-groups', 1800, `${INTEROP} --classic --groups 2 --auth --tls on`),
       part('mqtt', 900, `.ci/with-tools mqtt ${INTEROP} --mqtt --client node,mosquitto,python,java`),
       part('programs', 3600, `.ci/with-tools programs ${LTS} ${VITEST} programs`),
-      part('guest', 3600, `.ci/with-tools guest test/machines/guest/isolate.sh ${VITEST} guest`),
+      part('guest', 3600, `.ci/with-tools guest test/suites/guest/isolate.sh ${VITEST} guest`),
       part('release', 1800, `.ci/with-tools release ${VITEST} release`),
       { ...part('workflow', 300, '.ci/with-tools release actionlint'), isStatic: true },
       part('http', 1200, `.ci/with-tools http ${LTS} ${VITEST} http`),
@@ -135,7 +135,7 @@ function sharedCampaigns(seed) {
       part('differential', 1800, `${LTS} ${VITEST} differential`),
       part('tutorials', 3600, `.ci/with-tools http ${LTS} ${VITEST} tutorials`),
       ...RECOMMENDED_NODES.map((major) =>
-        part(`node${major}`, 600, `.ci/with-tools node${major} npx vitest run test/release/node.test.ts test/broker/message/compression.test.ts`)),
+        part(`node${major}`, 600, `.ci/with-tools node${major} npx vitest run test/suites/release/node.test.ts test/broker/message/compression.slow.test.ts`)),
     ]),
   ]
 }

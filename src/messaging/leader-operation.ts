@@ -58,7 +58,7 @@ export interface LeaderOperation<Request, Result> {
   run(context: LeaderContext, request: Request, call: LeaderCall): Promise<Result>
 }
 
-/** The encoding of an operation between members (docs/reference/peer-protocol.md). */
+/** The encoding of an operation between members (src/dledger/peer-protocol.md). */
 export interface Wire<Request, Result> {
   /** Rule: a released id keeps its layouts. */
   readonly id: number

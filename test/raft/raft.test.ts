@@ -18,8 +18,8 @@ import {
 import { checkInvariants, markOf } from '../../src/raft/invariants.ts'
 import { founding } from '../../src/raft/membership.ts'
 import { ReadyBuilder } from '../../src/raft/ready.ts'
-import { InvariantChecker } from '../sim/invariant-checker.ts'
-import { SimNode, type Packet } from '../sim/node.ts'
+import { InvariantChecker } from '../sim/shared/invariant-checker.ts'
+import { SimNode, type Packet } from '../sim/core/node.ts'
 import {
   append,
   entries,

@@ -3,7 +3,7 @@
  * supports it. An `activate` command then raises the group to the level that introduced the command; the level never
  * decreases. Each command's declaration gives the levels of its versions (`command-table.ts`).
  *
- * Each feature has its own constant, and docs/reference/machine-formats.md lists the formats of each level.
+ * Each feature has its own constant, and src/broker/machine/formats.md lists the formats of each level.
  */
 
 /** Supported by every version. A new group starts at this level. */

@@ -3,7 +3,7 @@
  *
  * A step checks that the disks have room for its copies, moves the live data out of the oldest segment, commits the
  * floor and deletes the segment. It includes further segments only while all its copies stay within one segment's size,
- * because every step visits all queues and timers. Each command is idempotent (docs/reference/machine-formats.md, "The
+ * because every step visits all queues and timers. Each command is idempotent (src/broker/machine/formats.md, "The
  * retention floor"), so this leader or the next one repeats an interrupted step.
  */
 import type { LogPosition, Millis } from '../../base/brand.ts'

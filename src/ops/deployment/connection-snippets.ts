@@ -1,4 +1,4 @@
-/** How each official gRPC client connects to a deployment. `test/interop/deployed` runs the clients with these settings. */
+/** How each official gRPC client connects to a deployment. `test/suites/interop/deployed` runs the clients with these settings. */
 import { isIP } from 'node:net'
 import { type HostSet, endpointOf, endpointsOf, SECRET_FILES } from './host-set.ts'
 

@@ -253,7 +253,7 @@ export interface MemberStatus {
   readonly logCondition: LogCondition | null
   /**
    * The level of formats that the group has agreed on, and the highest one that this member's program knows
-   * (docs/reference/machine-formats.md). 0 from a program of before there were levels.
+   * (src/broker/machine/formats.md). 0 from a program of before there were levels.
    */
   readonly formatLevel: number
   /** The highest format level that this member's binary supports; 0 from a version without format levels. */

@@ -6,7 +6,7 @@
 export type SnapshotCalls = {
   /**
    * The state of this member as it is now and the log that it keeps, as a saved group: the parts one after the other
-   * are the bytes of the file (docs/reference/storage-formats.md, "Backup file"). Its end says that it is whole. One at a time.
+   * are the bytes of the file (src/dledger/storage-formats.md, "Backup file"). Its end says that it is whole. One at a time.
    */
   readonly Save: { readonly request: SaveSnapshotRequest; readonly response: SnapshotPart }
   /**

@@ -1,4 +1,4 @@
-/** What each attribute does in each protocol. `matrix.test.ts` observes every cell, and `npm run generate` writes the page. */
+/** What each attribute does in each protocol. `matrix.slow.test.ts` observes every cell, and `npm run generate` writes the page. */
 import type { Attribute } from '../../../src/base/attributes/attribute.ts'
 import { GROUP_ATTRIBUTES } from '../../../src/base/attributes/group.ts'
 import { TOPIC_ATTRIBUTES } from '../../../src/base/attributes/topic.ts'

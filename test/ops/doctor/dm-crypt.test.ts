@@ -1,4 +1,4 @@
-/** Device stacks in a model of sysfs. test/machines/guest has the same check on a real kernel. */
+/** Device stacks in a model of sysfs. test/suites/guest has the same check on a real kernel. */
 import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'

@@ -1,4 +1,4 @@
-/** A scripted broker that stands for Apache RocketMQ. test/migration has the real one. */
+/** A scripted broker that stands for Apache RocketMQ. test/suites/migration has the real one. */
 import type { OldBroker } from '../../../src/ops/migrate/old-cluster.ts'
 import type { Queue } from '../../../src/ops/migrate/peer.ts'
 import { recordOf } from './records.ts'

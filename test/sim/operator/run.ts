@@ -1,6 +1,6 @@
 /** `npm run sim -- --ring operator`: searches for a sequence of commands and faults that breaks an invariant. */
 import { parseArgs } from 'node:util'
-import { SeedRange } from '../seed-range.ts'
+import { SeedRange } from '../runner/seed-range.ts'
 import { STARTS } from './choices.ts'
 import { kindOf, Search } from './search.ts'
 import type { Failure } from './sequence.ts'

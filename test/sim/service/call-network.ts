@@ -10,7 +10,7 @@ import type { GroupConnection, GroupConnectionEvent } from '../../../src/dledger
 import type { CallsOptions } from '../../../src/routing/calls/calls.ts'
 import type { CallRegistry } from '../../../src/routing/calls/registry.ts'
 import type { LinksOptions } from '../../../src/routing/groups/links.ts'
-import type { Scheduler } from '../scheduler.ts'
+import type { Scheduler } from '../shared/scheduler.ts'
 
 const REDIAL_MS = 500
 

@@ -22,7 +22,7 @@ import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../../../src/broker/mach
 import type { BackupFrame, BackupRow } from '../../../src/dledger/snapshot/backup-frames.ts'
 import { encodeLedgerCommand, LedgerMachine } from '../../../src/broker/machine/ledger/index.ts'
 import { Ledger } from '../../../src/broker/machine/ledger/ledger.ts'
-import { WALL_START_MS } from '../member-clock.ts'
+import { WALL_START_MS } from '../node/member-clock.ts'
 import { GROUPS, LANES, LEDGER, LEDGER_ENTRIES_MAX, LITE_TOPIC, TOPICS } from './catalog.ts'
 import { LOG_SHAPE, type ServiceSettings } from './settings.ts'
 

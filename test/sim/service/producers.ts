@@ -14,7 +14,7 @@ import {
   TOPIC_TYPE_MIXED,
 } from '../../../src/broker/machine/catalog/topics.ts'
 import { parseTransactionId } from '../../../src/broker/machine/transaction/transaction-id.ts'
-import { WALL_START_MS } from '../member-clock.ts'
+import { WALL_START_MS } from '../node/member-clock.ts'
 import { LANES, POISON_TOPIC, RECREATED_TOPIC, type TopicPlan, TOPICS } from './catalog.ts'
 import type { Cluster } from './cluster.ts'
 import {

@@ -1,5 +1,5 @@
 /** Runs a written scenario in the service simulator. */
-import { Trace } from '../trace.ts'
+import { Trace } from '../shared/trace.ts'
 import { Cluster } from './cluster.ts'
 import { initialFrames } from './initial-state.ts'
 import { drawServiceSettings, SERVICE_FAULTS } from './settings.ts'

@@ -1,4 +1,4 @@
-/** The limits and the rows of snapshots. The simulator checks their promises (`test/sim/ledger-snapshot-oracle.ts`). */
+/** The limits and the rows of snapshots. The simulator checks their promises (`test/sim/workloads/ledger/ledger-snapshot-oracle.ts`). */
 import { readFileSync } from 'node:fs'
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'

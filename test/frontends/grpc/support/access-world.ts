@@ -7,7 +7,7 @@ import { messagingRules } from '../../../../src/frontends/grpc/access/messaging-
 import type { Proxy } from '../../../../src/frontends/grpc/proxy.ts'
 import { signatureHeaders } from '../../../../src/rpc/client-security.ts'
 import type { CallContext, Method } from '../../../../src/rpc/service.ts'
-import type { Answer } from '../../../integration/calls/caller.ts'
+import type { Answer } from '../../../suites/integration/calls/caller.ts'
 import { grpcFollower } from '../../../support/grpc-member.ts'
 import { QuietLogger } from '../../../support/manual-clock.ts'
 import { groupRequest, SimBroker } from '../../../support/sim-broker.ts'

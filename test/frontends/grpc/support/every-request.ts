@@ -2,7 +2,7 @@
 import { deflateSync } from 'node:zlib'
 import { durationOf } from '../../../../src/rpc/durations.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
-import type { Answer } from '../../../integration/calls/caller.ts'
+import type { Answer } from '../../../suites/integration/calls/caller.ts'
 import { settle } from '../../../support/manual-clock.ts'
 import { type SimBroker, groupRequest, message } from '../../../support/sim-broker.ts'
 import { storedOf, classicSend } from '../../classic/message/classic-messages.ts'

@@ -1,6 +1,6 @@
 /** TCP over network interfaces that half work: segments, retransmission with backoff, and shared bandwidth. */
 import type { Prng } from '../../../../src/base/prng.ts'
-import type { Scheduler } from '../../scheduler.ts'
+import type { Scheduler } from '../../shared/scheduler.ts'
 import type { Flow, Receiver } from '../sites/sockets.ts'
 
 const SEGMENT_BYTES = 1448

@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events'
 import type { Prng } from '../../../../src/base/prng.ts'
 import type { Sockets } from '../../../../src/dledger/peers/api.ts'
-import type { Scheduler } from '../../scheduler.ts'
+import type { Scheduler } from '../../shared/scheduler.ts'
 import { stub } from '../status.ts'
 
 const RETRANSMIT_US = 200_000

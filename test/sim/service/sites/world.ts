@@ -1,7 +1,7 @@
 /** The hosts of all broker groups at two sites, and the network between them. */
 import { broken } from '../../../../src/base/assert.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
-import { WALL_START_MS } from '../../member-clock.ts'
+import { WALL_START_MS } from '../../node/member-clock.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Service } from '../member.ts'
 import { History } from './history.ts'

@@ -1,6 +1,6 @@
 /** `npm run sim -- --ring subscriptions` runs many more seeds. */
 import { expect, test } from 'vitest'
-import { Tally } from '../../tally.ts'
+import { Tally } from '../../shared/tally.ts'
 import { runServiceSeed } from '../seed.ts'
 import { drawSubscriptionSettings, SUBSCRIPTION_RING_KINDS } from './plan.ts'
 

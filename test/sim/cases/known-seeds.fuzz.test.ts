@@ -1,0 +1,47 @@
+/** Regression seeds that are too slow for `npm test`. */
+import { expect, test } from 'vitest'
+import { runLong, runOne } from '../runner/campaign.ts'
+
+test('a member whose damaged record is gone everywhere starts again, though nobody leads without it', async () => {
+  expect((await runOne('node', 157)).failure).toBeNull()
+})
+
+test('a leader needs not what a later one committed before its last vote came', async () => {
+  expect((await runOne('node', 557)).failure).toBeNull()
+})
+
+test('a member that finds such a record while it runs takes their state at its next start', async () => {
+  expect((await runOne('node', 82)).failure).toBeNull()
+})
+
+test('a process that has ended writes nothing to its tables any more', async () => {
+  expect((await runOne('node', 212)).failure).toBeNull()
+})
+
+test('a process that has ended deletes no segments of the next one', async () => {
+  expect((await runOne('node', 826)).failure).toBeNull()
+})
+
+test('a process that has ended does not wait forever for a write to its tables', async () => {
+  expect((await runOne('node', 130)).failure).toBeNull()
+})
+
+test('a member whose damaged record the others have removed takes their state at its start', async () => {
+  expect((await runOne('node', 804)).failure).toBeNull()
+})
+
+test('a rotten last record that nobody else has, and that was never committed, keeps nobody from leading', async () => {
+  expect((await runLong('node', 1)).failure).toBeNull()
+})
+
+test('a member gets its state though a record of it is damaged at the leader', async () => {
+  expect((await runLong('node', 471)).failure).toBeNull()
+})
+
+test('a leader whose own record rots before it is committed gets it from a follower and goes on', async () => {
+  expect((await runLong('node', 742)).failure).toBeNull()
+})
+
+test('a member goes on when its floor passes damaged records that it is reading for a peer', async () => {
+  expect((await runLong('node', 1903)).failure).toBeNull()
+})

@@ -1,0 +1,75 @@
+/** docs/operating/upgrade.md on three hosts that the last release has deployed. The tests build on each other. */
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { LAST_RELEASE } from '../../../harness/releases.ts'
+import { releaseBuild } from '../../../jepsen-like/builds/build.ts'
+import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
+import { copyPackage } from '../integration/installed-package.ts'
+import { Lab, SERVERS } from './lab.ts'
+import { Workstation } from './workstation.ts'
+
+/** The programs of the last release, which the workstation keeps beside the new ones. */
+const OLD = 'old/bin/dledger'
+const OLD_CLI = 'old/bin/dledger-cli'
+/** The disks are small. */
+const LOG = { segmentBytes: '64MiB', diskReserveBytes: '64MiB' }
+
+const lab = new Lab()
+const operator = new Workstation(lab, 'conf')
+
+interface MemberStatus {
+  readonly version: string
+  readonly formatLevel: number
+}
+
+/** Rejects unless the old CLI finds the group healthy. */
+async function members(): Promise<MemberStatus[]> {
+  const status = await operator.run(`${OLD_CLI} status --wait healthy --timeout 3m --json`)
+  return (JSON.parse(status) as { groups: { members: MemberStatus[] }[] }).groups.flatMap(
+    (one) => one.members,
+  )
+}
+
+beforeAll(async () => {
+  await lab.open()
+  await lab.install(['workstation'], () => copyPackage(releaseBuild(LAST_RELEASE.commit)))
+  await lab.run('workstation', 'cp -R /usr/local old\ndledger init --hosts vm1,vm2,vm3 --out conf')
+  await operator.edit((file) => file.set('settings', { log: LOG }))
+  await operator.deploy()
+  await operator.send('early')
+  await operator.run('dledger-cli snapshot backup backups')
+  await lab.install(['workstation'], copyPackage)
+})
+
+afterAll(() => lab.close())
+
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') console.error(await lab.logs())
+})
+
+test('a canary is rolled back by the old version, under traffic', async () => {
+  await operator.runUnderTraffic('dledger deploy conf --yes --canary', OLD_CLI)
+  expect((await members()).filter(({ version }) => version !== LAST_RELEASE.version)).toHaveLength(1)
+  await operator.runUnderTraffic(`${OLD} deploy conf --yes --allow-downgrade`, OLD_CLI)
+  const old = { version: LAST_RELEASE.version, formatLevel: LAST_RELEASE.level }
+  expect(await members()).toMatchObject(SERVERS.map(() => old))
+})
+
+test('a plain deploy upgrades all hosts under the traffic of the old CLI', async () => {
+  await operator.runUnderTraffic('dledger deploy conf --yes', OLD_CLI)
+  const upgraded = { version: (await operator.run('dledger --version')).trim(), formatLevel: NEWEST_LEVEL }
+  await expect.poll(members, { timeout: 180_000 }).toMatchObject(SERVERS.map(() => upgraded))
+  await operator.expectServed('early')
+  await operator.expectSettled()
+})
+
+test('the old version no longer changes the hosts', async () => {
+  // Only a higher format level rules out a downgrade that the operator allows.
+  const flag = LAST_RELEASE.level < NEWEST_LEVEL ? ' --allow-downgrade' : ''
+  await operator.harmlessRefusal(`${OLD} deploy conf --yes${flag}`, SERVERS)
+})
+
+test('a backup directory that the old CLI began and continues is restored', async () => {
+  await operator.send('late')
+  await operator.run(`${OLD_CLI} snapshot backup backups\ndledger restore conf --from backups --yes`)
+  for (const name of ['early', 'late']) await operator.expectServed(name)
+})
