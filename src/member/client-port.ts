@@ -34,7 +34,6 @@ export interface ClientPort {
 
 export async function openClientPort(parts: MemberParts): Promise<ClientPort> {
   const { config, frontEnds, access, overload, tls, clock } = parts
-  await tls.start()
   const { methods, metered, admit, statusPaths } = serveMethods(parts)
   const server = await startRpcServer({
     ...addressOf(config.listen.client),

@@ -112,6 +112,8 @@ class Member implements RunningMember {
     )
     this.#directoryWatch.startNow()
 
+    // A peer can ask for this member's status as soon as the peer port is open, and the status describes the certificate.
+    await tls.start()
     await openPeerPort(parts, stop, {
       linksJudged: () => this.#checkLink?.(),
       membersChanged: () => this.#dismissal?.wake(),

@@ -1,10 +1,10 @@
-/** The listeners of front ends follow the member's TLS settings. The member runs in this process, so mutants reach it. */
+/** A member's listeners wait for its certificate, and follow its TLS settings. The member runs in this process, so mutants reach it. */
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { connect } from 'node:tls'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { stringify } from 'yaml'
-import { freePort } from '../../../harness/ports.ts'
+import { freePort, isFree } from '../../../harness/ports.ts'
 import { loopbackPlace } from '../../../harness/member.ts'
 import type { BrokerConfig } from '../../../src/config/config.ts'
 import { parseBrokerConfig } from '../../../src/config/config-file.ts'
@@ -44,12 +44,7 @@ test('the Remoting port serves a reloaded certificate', async () => {
 
   const config = await configWithNewCertificate('old')
   const failures: unknown[] = []
-  const events = {
-    roleChanged: () => undefined,
-    setLogLevel: () => undefined,
-    effectiveConfig: () => [],
-    failed: (error: unknown) => void failures.push(error),
-  }
+  const events = eventsInto(failures)
   const tls = await MemberTls.open(config, clock, logger)
   const member = await startMember(config, clock, logger, events, tls, new AccessSetup(config, clock, logger))
   try {
@@ -63,6 +58,43 @@ test('the Remoting port serves a reloaded certificate', async () => {
   }
   expect(failures).toEqual([])
 })
+
+test('a member creates its certificate before it answers peers, whose calls can ask for its status', async () => {
+  using directory = new TlsDirectory()
+  const [clock, logger] = [new RealClock(), new QuietLogger()]
+  const { endpoint, peerAddress } = await loopbackPlace()
+  const members = [{ id: 1, client: endpoint, peer: peerAddress }]
+  const keys = { id: 1, data: 'data', bootstrap: 'own-certificate', members }
+  const config = parseBrokerConfig(stringify(keys), directory.file('member.yaml'))
+  const tls = await MemberTls.open(config, clock, logger)
+  const isPeerPortFree = (): Promise<boolean> => isFree(Number(peerAddress.split(':')[1]))
+  const wasFree: boolean[] = []
+  const start = tls.start.bind(tls)
+  vi.spyOn(tls, 'start').mockImplementation(async () => {
+    await start()
+    wasFree.push(await isPeerPortFree())
+  })
+
+  const failures: unknown[] = []
+  const access = new AccessSetup(config, clock, logger)
+  const member = await startMember(config, clock, logger, eventsInto(failures), tls, access)
+  try {
+    expect([...wasFree, await isPeerPortFree()]).toEqual([true, false])
+  } finally {
+    await tls.close()
+    await member.close()
+  }
+  expect(failures).toEqual([])
+})
+
+function eventsInto(failures: unknown[]) {
+  return {
+    roleChanged: () => undefined,
+    setLogLevel: () => undefined,
+    effectiveConfig: () => [],
+    failed: (error: unknown) => void failures.push(error),
+  }
+}
 
 async function servedSerial(port: number, ca: string): Promise<string> {
   const socket = connect({ host: '127.0.0.1', port, ca })
