@@ -37,6 +37,16 @@ test('every relative link in a Markdown file leads to a file and a heading', () 
   expect(findInFiles(pages, brokenLinks)).toEqual([])
 })
 
+test('a page that the package installs links only to files that it installs', () => {
+  const { files: listed } = JSON.parse(textOf('package.json')) as { files: string[] }
+  // npm always packs these.
+  const installed = [...listed, 'package.json', 'LICENSE', 'README.md', 'README.zh-CN.md']
+  const isInstalled = (path: string): boolean => installed.some((one) => `${path}/`.startsWith(`${one}/`))
+  const missing = (text: string, page: string): string[] =>
+    linksOf(text).filter((link) => !isInstalled(targetOf(link, page).replace(/#.*/, '')))
+  expect(findInFiles(pages.filter(isInstalled), missing)).toEqual([])
+})
+
 test('every repository path quoted in a Markdown file exists', () => {
   expect(findInFiles(pages, missingPaths)).toEqual([])
 })
@@ -77,11 +87,19 @@ function findInFiles(paths: readonly string[], find: (text: string, path: string
 }
 
 function brokenLinks(text: string, page: string): string[] {
+  return linksOf(text).filter((link) => !resolves(targetOf(link, page)))
+}
+
+/** The relative links of a page. */
+function linksOf(text: string): string[] {
   const prose = text.replace(FENCED_BLOCK, '').replace(CODE_SPAN, '')
   return [...prose.matchAll(/\]\(([^)\s]+)|^\[[^\]]+\]: +(\S+)/gm)]
     .map(([, inline, defined]) => inline ?? defined ?? '')
     .filter((link) => !/^[a-z]+:/.test(link))
-    .filter((link) => !resolves(link.startsWith('#') ? page + link : posix.join(posix.dirname(page), link)))
+}
+
+function targetOf(link: string, page: string): string {
+  return link.startsWith('#') ? page + link : posix.join(posix.dirname(page), link)
 }
 
 function missingPaths(text: string): string[] {

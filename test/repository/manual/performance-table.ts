@@ -4,23 +4,30 @@ import { factOf } from './facts.ts'
 type Texts = readonly [english: string, chinese: string]
 
 const TABLE = /(?<=<!-- performance (en|zh) -->\n)[^]*?(?=<!-- \/performance -->)/
-const HEAD: Texts = [
-  'Workload | dledger | Relative to | Median / p99 to delivery, ms',
-  '负载 | dledger | 与其他系统之比 | 投递延迟的中位数 / p99，毫秒',
-]
+const HEAD: Texts = ['Workload | Better | dledger | Ratio to', '负载 | 指标方向 | dledger | 与其他系统之比']
+const HIGHER: Texts = ['higher', '越高越好']
+const LOWER: Texts = ['lower', '越低越好']
 const JAVA_CLASSIC: Texts = ['Java classic client, messages/s', 'Java Remoting 客户端，条/秒']
 const ONE_BROKER: Texts = ['Apache RocketMQ', 'Apache RocketMQ']
-const STOCK_CLIENTS: readonly (readonly [row: string, label: Texts, peer: Texts])[] = [
-  ['stock.java-classic', JAVA_CLASSIC, ONE_BROKER],
+const STOCK_CLIENTS: readonly (readonly [figure: string, label: Texts, peer: Texts])[] = [
+  ['stock.java-classic.perSecond', JAVA_CLASSIC, ONE_BROKER],
   [
-    'stock-controller.java-classic',
+    'stock-controller.java-classic.perSecond',
     JAVA_CLASSIC,
     ['Apache RocketMQ in controller mode', 'Apache RocketMQ Controller 模式'],
   ],
-  ['stock.java-grpc', ['Java gRPC client, messages/s', 'Java gRPC 客户端，条/秒'], ONE_BROKER],
+  ['stock.java-grpc.perSecond', ['Java gRPC client, messages/s', 'Java gRPC 客户端，条/秒'], ONE_BROKER],
   [
-    'stock.go-grpc',
+    'stock.go-grpc.perSecond',
     ['Go gRPC client with default threads, messages/s', 'Go gRPC 客户端（默认线程数），条/秒'],
+    ONE_BROKER,
+  ],
+  [
+    'stock.java-classic.latency.p99Ms',
+    [
+      'Java classic client at 200/s, p99 to delivery in ms',
+      'Java Remoting 客户端，每秒 200 条时投递延迟的 p99，毫秒',
+    ],
     ONE_BROKER,
   ],
 ]
@@ -42,7 +49,7 @@ const GENERATOR: readonly (readonly [load: string, field: string, ...label: Text
   [
     'fan-out',
     'megabytes',
-    'Memory of a node with four consumer groups, MB',
+    'Memory of a member with four consumer groups, MB',
     '四个消费者组时的单节点内存，MB',
   ],
 ]
@@ -59,18 +66,17 @@ export function withPerformanceTable(page: string): string {
 
 function rows(language: 0 | 1): string[] {
   const value = (name: string): string => factOf(name).toLocaleString('en-US')
-  const times = (row: string, whose = ''): string =>
-    `${value(`${row}.p50Ms${whose}`)} / ${value(`${row}.p99Ms${whose}`)}`
+  const better = (figure: string): string => (figure.endsWith('perSecond') ? HIGHER : LOWER)[language]
   return [
     HEAD[language],
     '--- | --- | --- | ---',
     ...STOCK_CLIENTS.map(
-      ([row, label, peer]) =>
-        `${label[language]} | ${value(`${row}.perSecond`)} | ${peer[language]} ${value(`${row}.perSecondRatio`)} | ${times(row)} (Apache ${times(row, 'OfPeer')})`,
+      ([figure, label, peer]) =>
+        `${label[language]} | ${better(figure)} | ${value(figure)} | ${peer[language]} ${value(`${figure}Ratio`)}`,
     ),
     ...GENERATOR.map(([load, field, ...label]) => {
       const [nats, kafka] = ['nats', 'kafka'].map((peer) => value(`job.${load}.${peer}.${field}Ratio`))
-      return `${label[language]} | ${value(`job.${load}.dledger.${field}`)} | NATS ${nats}, Kafka ${kafka} |`
+      return `${label[language]} | ${better(field)} | ${value(`job.${load}.dledger.${field}`)} | NATS ${nats}, Kafka ${kafka}`
     }),
   ]
 }

@@ -151,6 +151,7 @@ test('the quick start cuts off the leader, sees another elected, heals and loses
   const [, send = '', partition = ''] = blocksUnder('README.md', 'Quick start')
   const sent = shell(send.replaceAll('127.0.0.1:8081', clients.split(',')[0] ?? ''))
   expect(sent.status, sent.stdout + sent.stderr + dev.output).toBe(0)
+  expect(sent.stdout).toMatch(/^first message$/m)
   const [isolate = '', produce = '', show = '', ...rest] = partition.split('\n')
   const cut = shell(`${isolate}\n${produce}`)
   expect(cut.stderr).toMatch(/^The leader is 127\.0\.0\.1:\d+\.$/m)

@@ -1,8 +1,11 @@
 /** `dledger/testing` with one shared member. test/suites/release has the test runners, the faults and the clean-up. */
+import { spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { type Client, connect } from '../../../src/client/index.ts'
 import { type BrokerOptions, startBroker, type TestBroker } from '../../../src/testing/index.ts'
 import { Broker as ClassicClient } from '../migration/clusters.ts'
+import { CHECKOUT } from './installed-package.ts'
+import { blocksUnder } from './machines/manual.ts'
 
 const NOW = { timeoutMs: 0 }
 const HOUR_MS = 3_600_000
@@ -130,4 +133,12 @@ test('a producer and a consumer keep working through reset', async () => {
 test('stop fails pending and later calls', async () => {
   await Promise.all([expect(broker.caughtUp('absent')).rejects.toThrow('was stopped'), broker.stop()])
   await expect(broker.leader()).rejects.toThrow('was stopped')
+})
+
+test("the README's application passes its test in a clone, and its process ends", () => {
+  const [input] = blocksUnder('README.md', 'An application', 'js')
+  const options = { cwd: CHECKOUT, input, encoding: 'utf8', timeout: 120_000 } as const
+  const { status, stdout, stderr } = spawnSync(process.execPath, ['--input-type=module'], options)
+  expect(status, stdout + stderr).toBe(0)
+  expect(stdout).toMatch(/pass 1$/m)
 })

@@ -1,4 +1,4 @@
-/** The soak, which jepsen-like/README.md describes. `SOAK_MINUTES` sets its length, and `PROPERTY_SEED` its faults. */
+/** The soak, which README.md in this folder describes. `SOAK_MINUTES` sets its length, and `PROPERTY_SEED` its faults. */
 import { expect, onTestFinished, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import { Backups } from './backups.ts'
