@@ -7,7 +7,7 @@ export interface BrokerOptions {
   readonly topics?: readonly string[] | undefined
   /** The number of members. Default: 1. */
   readonly nodes?: 1 | 3 | undefined
-  /** Configuration keys of every member, for example `{ 'retention.hours': 1 }`. */
+  /** Configuration keys of every member, for example `{ 'retention.hours': 1 }`. The test's `DLEDGER_*` variables have no effect. */
   readonly set?: Readonly<Record<string, string | number | boolean>> | undefined
   /** The address to listen on. Default: 127.0.0.1. */
   readonly host?: string | undefined
@@ -31,11 +31,21 @@ export interface TestBroker extends AsyncDisposable {
   readonly amqp: string
   readonly console: string
 
-  /** Lists a topic's messages, oldest first, including those that were consumed and those that are not due yet. */
+  /**
+   * Lists a topic's messages, oldest first, including those that were consumed and those that are not due yet. The list has
+   * every send that was acknowledged before the call, also while one of three members is down or isolated.
+   */
   messages(topic: string): Promise<ListedMessage[]>
-  /** Waits until the consumer group has subscribed, and has no message that is undelivered, in flight or awaiting a retry. */
+  /**
+   * Waits until the consumer group has subscribed, and has no message that is undelivered, in flight or awaiting a retry. Dead
+   * letters and delayed messages that are not due do not count. The retries of a classic group count for each of its topics.
+   */
   caughtUp(group: string, options?: CaughtUpOptions): Promise<void>
-  /** Makes the delayed messages and the retries of one topic, or of all topics, due now. */
+  /**
+   * Makes the delayed messages and the retries of one topic, or of all topics, due now. They can then no longer be recalled.
+   * A message that a consumer has received and not answered stays invisible, except after a restart of the leader. A change of
+   * the invisible time counts as a retry, unless it repeats the time of the receive after at least a quarter of that time.
+   */
   makeDue(topic?: string): Promise<void>
   /** Deletes all data, ends all faults, and creates the topics of `topics` again. */
   reset(): Promise<void>

@@ -12,7 +12,7 @@ export type { CallOptions, Message, ReceivedMessage }
 /** The options of `connect`. An unknown option is an error, so a security setting is never silently ignored. */
 export interface ClientOptions {
   /**
-   * Members of one broker group, as `host` or `host:port`: an array, or a string separated by `,` or `;`. The default
+   * Up to 64 members of one broker group, as `host` or `host:port`: an array, or a string separated by `,` or `;`. The default
    * port is 8081. A DNS name stands for all of its addresses.
    */
   readonly endpoints: string | readonly string[]
@@ -22,9 +22,15 @@ export interface ClientOptions {
   readonly tls?: boolean | TlsOptions | undefined
   /** The namespace of topics and consumer groups. It has an effect only if the broker isolates namespaces. */
   readonly namespace?: string | undefined
-  /** How long an operation is retried before it fails. Default: 15,000. */
+  /**
+   * How long an operation is retried before it fails. A queued call times out only if the calls ahead of it fail, so under
+   * overload it can take longer. Default: 15,000.
+   */
   readonly timeoutMs?: number | undefined
-  /** How long one member may take to answer. After 30% of it, a send also goes to the next member. Default: 5,000. */
+  /**
+   * How long one member may take to answer, including the transfer of the largest batch. After 30% of it, a send, append or
+   * acknowledgement also goes to the next member. A receive moves on after 70% of it without a ping reply. Default: 5,000.
+   */
   readonly attemptTimeoutMs?: number | undefined
   /** Identifies the client to the broker and scopes deduplication. Default: unique to this client. */
   readonly clientId?: string | undefined
@@ -66,7 +72,10 @@ export interface Client extends AsyncDisposable {
   ledger(name: string): Ledger
   /** Present if the option `spool` was given. */
   readonly spool: Spool | undefined
-  /** Fails running calls with `CLOSED`, ends iterators, and releases all connections, timers and files. */
+  /**
+   * Fails running calls with `CLOSED`, ends iterators, withdraws from elections, and releases unfinished snapshot uploads and
+   * all connections, timers and files. It waits at most 2 s for the broker.
+   */
   close(): Promise<void>
 }
 
@@ -118,7 +127,11 @@ export interface SpoolOptions {
   readonly afterMs?: number | undefined
 }
 
-/** Sends that wait on the local disk. The client resends them in the background, in order within each topic. */
+/**
+ * Sends that wait on the local disk. The client resends them in the background, in order within each topic, and each keeps its
+ * namespace and delivery time. Later sends to a topic queue behind its spooled ones. While the broker group is unreachable,
+ * sends to all topics are spooled without waiting for `afterMs`, and bodies are checked against the last known limit.
+ */
 export interface Spool {
   status(): SpoolStatus
   /** Resolves when no send is pending: each one is stored or rejected. */

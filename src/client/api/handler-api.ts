@@ -15,10 +15,13 @@ export interface HandlerContext {
 export interface ConsumerRunOptions {
   /** The most handlers that run at once, 1 to 1,024. Default: 1. */
   readonly concurrency?: number | undefined
-  /** Aborting it starts no further receive. `run` resolves once the received messages are handled and settled. */
+  /**
+   * Aborting it starts no further receive. `run` resolves once the received messages are handled and settled. After the last
+   * handler, it waits at most 15 s for the broker.
+   */
   readonly signal?: AbortSignal | undefined
   /** A handler that takes longer has failed: its signal aborts, its slot is free, and its message is retried. Default: no limit. */
   readonly handlerTimeoutMs?: number | undefined
-  /** This long after a stop, `run` aborts the handlers' signals and resolves without them. Default: no limit. */
+  /** This long after a stop, `run` aborts the handlers' signals, reports their messages to `onError`, and resolves. Default: no limit. */
   readonly stopTimeoutMs?: number | undefined
 }

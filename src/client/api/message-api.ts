@@ -23,6 +23,7 @@ export interface Message {
 export interface ReceivedMessage {
   readonly messageId: string
   readonly topic: string
+  /** A gzip body is decompressed, unless it is corrupt or expands beyond 64 MiB. */
   readonly body: Uint8Array
   readonly tag: string | undefined
   readonly keys: readonly string[]

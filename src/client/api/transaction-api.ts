@@ -12,7 +12,7 @@ export interface TransactionalProducerOptions {
 
 /**
  * Decides a transaction that has stayed open. The transaction can be from any producer of the topic, and can still be in
- * progress. After `unknown` or an exception, the broker asks again later.
+ * progress. After `unknown` or an exception, the broker asks again later. A producer runs up to 16 checks at once.
  */
 export type TransactionChecker = (message: CheckedMessage) => Resolution | Promise<Resolution>
 
