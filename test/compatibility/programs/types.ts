@@ -19,10 +19,11 @@ declare const connect: typeof import('dledger').connect
 declare const client: import('dledger').Client
 declare const consumer: import('dledger').Consumer
 declare const ledger: import('dledger').Ledger
+declare const replica: import('dledger').Replica<Map<string, number>, string, number | undefined>
 declare const startBroker: typeof import('dledger/testing').startBroker
 declare const broker: import('dledger/testing').TestBroker
 type TestBroker = import('dledger/testing').TestBroker
-declare const body: string, orderId: string, signal: AbortSignal, log: Console
+declare const body: string, orderId: string, requestId: string, signal: AbortSignal, log: Console
 declare const db: Record<'cancelUnlessPaid' | 'payUnlessCancelled', (id: string) => Promise<boolean>>
 declare function apply(body: Uint8Array): void
 declare function buildReport(signal: AbortSignal): Promise<string>

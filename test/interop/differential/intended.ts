@@ -1,4 +1,4 @@
-/** The differences from Apache RocketMQ that are intended. Each subject is a row of docs/using/classic-messages.md. Pure. */
+/** The differences from Apache RocketMQ that are intended. Each subject is a row of docs/using/classic-clients.md#differences. Pure. */
 import { ABSENT, type Difference } from './observations.ts'
 
 /** Matches a difference if all given parts do. A pattern must match the whole text. */

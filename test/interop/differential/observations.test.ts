@@ -35,7 +35,7 @@ test.each([
 })
 
 test('the manual lists the intended differences', () => {
-  const manual = readFileSync(new URL('../../../docs/using/classic-messages.md', import.meta.url), 'utf8')
+  const manual = readFileSync(new URL('../../../docs/using/classic-clients.md', import.meta.url), 'utf8')
   const rows = manual.split('## Differences')[1]?.matchAll(/^\| ([^|]+) \|/gm) ?? []
   expect(Array.from(rows, ([, subject]) => subject)).toEqual(['Subject', ...Object.keys(INTENDED)])
 })

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CHECKOUT } from '../../integration/installed-package.ts'
 import { jobOf } from '../../integration/machines/machines.ts'
 import { blocksUnder } from '../../integration/machines/manual.ts'
-import { buildImage, GUIDE, startDocker } from './docker.ts'
+import { buildImage, startDocker } from './docker.ts'
 import { Hosts } from './hosts.ts'
 
 const HOST = 'docker'
@@ -42,7 +42,7 @@ test('the default command fails without its configuration', async () => {
 })
 
 test('the command of the guide serves both protocols on the mapped port, and stops cleanly', async () => {
-  const broker = hosts.start(HOST, blocksUnder(GUIDE, 'A broker for tests').join(''))
+  const broker = hosts.start(HOST, blocksUnder('docs/using/testing.md', 'In a container').join(''))
   const cli = 'docker run --rm --network host dledger:local dledger-cli'
   await hosts.until(HOST, `${cli} topic create orders -e 127.0.0.1:8081`)
   const source = hosts.share('Send.java', CLASSIC_SEND)
