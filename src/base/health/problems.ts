@@ -5,7 +5,7 @@
  * A reader takes a code that it does not know for `other`.
  */
 export const PROBLEMS = {
-  other: 'Anything without a code of its own, including most text from members of 0.3.0 and earlier',
+  other: 'Anything without a code of its own',
   superseded: 'A recovery or a site failover has superseded the cluster of the refused member',
   misaddressed: 'A connection was meant for member `memberId`, and another member answered',
   'tls-required': 'The peer port refuses plaintext',
@@ -56,9 +56,9 @@ export const PROBLEMS = {
   defect: 'A request hit an internal error',
   quota: 'A quota needs attention',
   'subscription-unused':
-    'The unused subscription of `consumerGroup` to `topic` holds much of the quota for kept data',
+    'The unused subscription of `consumerGroup` to `topic` holds much of the limit on kept data',
   'first-reader-awaited':
-    'Messages of `topic` that wait for a first reader hold much of the quota for kept data',
+    'Messages of `topic` that wait for a first reader hold much of the limit on kept data',
   'count-limit': 'A limit on a count is nearly reached',
   backup: 'The last backup is too old',
   'write-permission': 'The broker group is closed to sends',

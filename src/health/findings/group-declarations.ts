@@ -37,7 +37,7 @@ export const GROUP_DECLARATIONS = {
   }),
   'no-leader': declared({
     meaning:
-      'No leader has a majority, or the leader has committed nothing for `commitStallMs`. `leaderId` is the last one that a member reports, or 0. With `clear-doubt`, the election lacks the absent members, unless the doubt of the others is cleared. With `end-switch`, `switch-interrupted` has the advice. With `start-members`, `standbys` counts those of a second site, if there is one.',
+      'No leader has a majority, or the leader has committed nothing for `commitStallMs`. `leaderId` is the last one that a member reports, or 0. `standbys` counts the members of a second site.',
     fields: {
       leaderId: NUMBER,
       following: NUMBER,
@@ -190,7 +190,7 @@ export const GROUP_DECLARATIONS = {
   }),
   'kept-quota-exceeded': declared({
     meaning:
-      'The [quota for kept data](../operating/retention.md#the-size-limit) refuses the sends of one owner. `overrunBytes` is 0 if the owner has only used up its share. A name is absent if the reader may not list it. Commands that wait for health ignore this finding.',
+      'The [limit on kept data](../operating/retention.md#the-size-limit) refuses the sends of one owner. `overrunBytes` is 0 if the owner has only used up its share. A name is absent if the reader may not list it. Commands that wait for health ignore this finding.',
     fields: {
       owner: oneOf('topic', 'ledgers', 'mqtt'),
       topic: optional(TEXT),
