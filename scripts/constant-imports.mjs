@@ -1,6 +1,8 @@
 /**
  * A rolldown plugin for CommonJS output. A chunk reaches another through a getter at every use, as in `require_a.b`, which
  * a server's hot paths should avoid. The plugin copies each export that cannot change to a constant, `require_a$b`.
+ *
+ * A second bundle of ES modules for the servers would add a fifth to the size of the package.
  */
 import { posix } from 'node:path'
 

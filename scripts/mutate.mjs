@@ -1,4 +1,9 @@
-/** `npm run mutate`: sets the project up and runs the tests against a sample of generated bugs (test/mutate/run.ts). */
+/**
+ * `npm run mutate`: sets the project up and runs the tests against a sample of generated bugs (test/mutate/run.ts).
+ *
+ * The project does not use StrykerJS. Version 10 needs Node 22. Version 9 cannot check types with TypeScript 7, cannot
+ * draw a sample, and adds 158 packages. The cost is that test/mutate/worker.ts depends on two internals of vitest.
+ */
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { compileTool, ROOT, setUp } from './setup.mjs'

@@ -1,4 +1,9 @@
-/** Whether this member's users are up to date. A follower cannot tell by itself, so it repeats a read barrier. */
+/**
+ * Whether this member's users are up to date. A follower cannot tell by itself, so it repeats a read barrier.
+ *
+ * The barrier runs every second. With a longer period, a shorter outage of the leader would outlast the time for which
+ * a member trusts its users.
+ */
 import { InvariantError } from '../base/assert.ts'
 import type { Clock } from '../base/ports.ts'
 import { aligned } from '../base/tasks/repeat.ts'

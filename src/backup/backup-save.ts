@@ -1,6 +1,10 @@
 /**
  * Saves a stopped member: its tables and its whole log. After a crash the tables are behind the log, and the entries
  * between them may have been acknowledged. Every record is checked before it is written.
+ *
+ * A backup job is often upgraded later than the members, so saving must work at any format level. Later versions must
+ * therefore keep the meta row first, with its applied index, level and checksum in the same places. They may send a new
+ * kind of frame or a new manifest field only to a caller that asks for it.
  */
 import { logPosition } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'

@@ -1,6 +1,6 @@
 /**
- * Wraps the rows of a backup for the CLI of 1.0.0, which loads the rows that it saves and knows no level above 16
- * (docs/decisions/backups.md). That CLI saves wrapped rows, and refuses to restore them.
+ * Wraps the rows of a backup for the CLI of 1.0.0, which loads the rows that it saves and knows no level above 16.
+ * That CLI saves wrapped rows, and refuses to restore them.
  *
  * The first rows frame is the cover: two meta rows under one key. The check of a save reads the first, an empty state of a low level,
  * whose digest is in the manifest. A restore keeps the second, which differs only by naming the real level.
@@ -9,6 +9,10 @@
  * Their pointers carry a u32 count of rows, each row as u32 length, key, u32 length, value, and then zero padding.
  *
  * Rule: these layouts are those of 1.0.0, and do not follow changes to the state machine.
+ *
+ * Wrapped rows are a quarter larger. Labelling the real rows as level 16 would let 1.0.0 restore them without the newer
+ * tables. Holding the level back for an old CLI would not work either, because members cannot tell a weekly job that
+ * has not called yet from a retired one.
  */
 import { BytesError, Reader, uint32At, Writer } from '../base/bytes.ts'
 import { crc32 } from '../base/crc32.ts'

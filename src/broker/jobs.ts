@@ -4,6 +4,11 @@
  * A leader job with nothing due is dormant: it has no timer. Replicated state changes only through applied entries, so one
  * review of the dormant jobs follows any applied entries within `REVIEW_MS`. The slow round repeats the review, so that a job
  * whose state in memory changed without `schedule` is late, and does not stall.
+ *
+ * A job declares when it runs. For work that depends on replicated state, it has `isDue`. For work that depends on the
+ * leader's memory, it also calls `schedule` where that state changes. For work that is not urgent, it has
+ * `hasHousekeeping`. To act on each entry of some kind, it has `concerns` and `onApplied`. The simulator fails if it
+ * finds a dormant job that is due.
  */
 import type { JobHealth } from '../base/health/job-health.ts'
 import type { Clock } from '../base/ports.ts'

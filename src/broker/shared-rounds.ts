@@ -1,4 +1,9 @@
-/** The pauses by which the periodic work of a member shares the wake-ups of its process. */
+/**
+ * The pauses by which the periodic work of a member shares the wake-ups of its process.
+ *
+ * No event reports a change of another member's free space or clock. Such checks run in the slow round while the log is
+ * idle. If the disks of idle followers fill up, the leader can therefore accept sends until its next poll is answered.
+ */
 import type { Clock } from '../base/ports.ts'
 import { aligned } from '../base/tasks/repeat.ts'
 

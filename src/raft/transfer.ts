@@ -5,6 +5,9 @@
  * A leader also starts a transfer to a voter that it prefers: one that is fit to lead, and has a higher priority unless
  * the leader itself is unfit. Preference never prevents a voter from campaigning, because the less preferred one of two
  * survivors may be the only one with all committed entries.
+ *
+ * The cost is that a restart of the preferred voter moves the leadership twice, and that one in a crash loop takes it
+ * each time it has caught up.
  */
 import type { NodeId } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'

@@ -1,7 +1,6 @@
 /**
  * Writes whole blocks with O_DIRECT, bypassing the page cache. Otherwise a log that grows by 50 MB/s makes the kernel
- * allocate memory at the same rate, which may cost more than the writes themselves
- * (docs/decisions/log.md).
+ * allocate memory at the same rate, which may cost more than the writes themselves.
  *
  * This is only an optimization: the caller writes any remaining bytes the usual way.
  */

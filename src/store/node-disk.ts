@@ -3,6 +3,9 @@
  *
  * Concurrent reads are limited, so that they never occupy all libuv threads and a write of Raft state always finds a
  * free one. This holds as long as UV_THREADPOOL_SIZE exceeds the sum of all readers' limits.
+ *
+ * The log is written on a pool thread too. Writing on the main thread would save the hand-off, but a stalled write
+ * would then stop the heartbeats.
  */
 import { constants, type Dirent, fdatasync, writev } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-/** The S3 bucket `b` in memory, on loopback, with the dialects of docs/decisions/object-storage.md. It checks no signature. */
+/** The S3 bucket `b` in memory, on loopback, with the dialects that src/backup/storage describes. It checks no signature. */
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'

@@ -1,4 +1,8 @@
-/** Chooses the HTTP proxy for object storage from the environment. No other connection of this program uses a proxy. */
+/**
+ * Chooses the HTTP proxy for object storage from the environment. No other connection of this program uses a proxy.
+ *
+ * The package `proxy-from-env` is not used, because it matches neither CIDR blocks nor the subdomains of a plain name.
+ */
 import { BlockList, isIP } from 'node:net'
 import { unescape } from 'node:querystring'
 import { isLoopback } from '../../rpc/bind-address.ts'

@@ -1,4 +1,9 @@
-/** Uploads an object, and aborts the uploads that earlier writers have left unfinished. */
+/**
+ * Uploads an object, and aborts the uploads that earlier writers have left unfinished.
+ *
+ * Stores allow 10,000 parts, which limits an object to 78 GiB. Tencent COS sends status 200 before it knows the result
+ * of a completion, so the body is read for errors.
+ */
 import { isDataName } from '../backup-manifest.ts'
 import { isMissing, type NewFile, StoreError } from './backup-store.ts'
 import { PART_BYTES, type S3Call, xmlElements, xmlText } from './s3-client.ts'

@@ -1,4 +1,8 @@
-/** Whether a member has load, for the samplers that need their full rate only then. */
+/**
+ * Whether a member has load, for the samplers that need their full rate only then.
+ *
+ * The cost is that an idle member can miss a stall of its event loop that is shorter than a second.
+ */
 import type { Clock } from '../ports.ts'
 import { repeat, type Repeater } from './repeat.ts'
 

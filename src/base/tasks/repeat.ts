@@ -1,4 +1,9 @@
-/** Periodic background work. */
+/**
+ * Periodic background work.
+ *
+ * Each wake-up of an idle process costs CPU time, so a repeater can drop its timer while nothing is due. The code that
+ * changes the state must then call `wake`. A missed call stalls the work without an error.
+ */
 import type { Clock } from '../ports.ts'
 
 export interface Repeater {

@@ -2,6 +2,10 @@
  * Converts the takes of a batch into grants. They are planned against the applied state and the proposed grants, so the planner
  * follows what the earlier requests of the batch will change: it ends the batch before a take that could overtake returned
  * messages, and sets `isExhausted` only if those requests cannot make more messages available.
+ *
+ * Claiming a message in the entry of its send saved about 5% of the CPU time in a prototype, which is within the noise.
+ * `apply` would have to judge selectors, expiry and message groups, and the entry would no longer name the claimed
+ * offsets for `trace`.
  */
 import { CLAIMS_PER_CONNECTION_MAX, TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
 import { getOrAdd } from '../../base/collections.ts'

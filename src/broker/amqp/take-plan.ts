@@ -1,4 +1,10 @@
-/** Chooses the messages of one `take`. `apply` validates each choice again. */
+/**
+ * Chooses the messages of one `take`. `apply` validates each choice again.
+ *
+ * A message whose message group another link holds is passed over, like one that the selector does not match. A FIFO
+ * consumer group would not do, because it also orders the messages without a message group, so consumers could not
+ * compete.
+ */
 import { queueOffset } from '../../base/brand.ts'
 import { skipGap } from '../../base/gaps.ts'
 import { CONNECTIONS } from '../../base/scheduler.ts'

@@ -1,6 +1,9 @@
 /**
  * The filter of each classic member, on the leader. The log holds one subscription for each topic, and a push consumer's pull
  * names neither its filter nor its client. The leader therefore learns both from the heartbeats on the same connection.
+ *
+ * A classic client filters by tag again and commits past what it drops, so it cannot be sent the union of the running
+ * filters.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'

@@ -3,6 +3,9 @@
  * more than a small message does. No send waits for a later turn of the event loop.
  *
  * Rule: the sends to one queue enter the log in the order of their calls.
+ *
+ * These sends cannot be merged at the entry member as gRPC sends are, because each has its own header fields and
+ * request key.
  */
 import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'

@@ -4,6 +4,9 @@
  * Normal messages take the queues of their topic in turn, which predicts their offsets. The prediction is wrong after a
  * duplicate, a refused send or another writer. That is safe: `apply` skips a part whose offsets do not exist, and
  * whichever message has a claimed offset is due to the group anyway, because only unfiltered receivers claim early.
+ *
+ * A wrong prediction uses up the request key of the receive. If its eventual reply is lost, the messages return only
+ * after their invisible time.
  */
 import { assert } from '../../base/assert.ts'
 import type { QueueOffset } from '../../base/brand.ts'

@@ -5,6 +5,8 @@
  * Rule: with a grown batch, a client holds no more messages of a topic than it has just acknowledged promptly.
  *
  * The counts are local to the leader. Without them, a client gets the usual batch.
+ *
+ * The C++, Python and Rust clients ignore the batch size in their settings, so their batches do not grow.
  */
 import { assert } from '../../base/assert.ts'
 import type { BrokerContext } from '../context.ts'

@@ -5,6 +5,9 @@
  *
  * Rule: no `await` lies between the last check of a message and its proposal, so both happen in one term.
  * Rule: the sends of a topic enter the log in the order of their calls.
+ *
+ * A matching fingerprint alone never drops a message: the leader reads the page and compares the full key. Later sends
+ * to the topic wait meanwhile, or they could overtake the new messages of a partly repeated batch.
  */
 import { assert, broken } from '../../base/assert.ts'
 import type { LogIndex, LogPosition } from '../../base/brand.ts'

@@ -2,6 +2,9 @@
  * Lets the batches of busy holders share a log entry. A holder has one batch in flight, so holders that are out of step would
  * each pay for an entry, which costs every member more than a small batch does. Holders that are answered together return
  * together, so they wait little once they are in step.
+ *
+ * The cost is some latency for clients that send at their own pace. In prototypes with 16 blocking producers, a message
+ * took 14% more CPU time without this wait, and 28% more with two batches in flight for each member as well.
  */
 import { ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'

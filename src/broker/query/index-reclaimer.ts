@@ -4,6 +4,8 @@
  *
  * The scheduler limits the reclaimer's share of the thread. Lookups and appends wait only for the one batch that replaces
  * a group of runs.
+ *
+ * A run mixes all topics, so a few long-lived messages would keep the words of all others.
  */
 import type { Clock } from '../../base/ports.ts'
 import { ITEM_UNITS, jobOwner, type Scheduler } from '../../base/scheduler.ts'

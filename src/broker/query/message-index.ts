@@ -10,6 +10,9 @@
  * Hashes can collide, so the caller must compare the message itself.
  * A crash loses the buffered words, whose messages are then indexed again. Damaged rows are never used: they cause a
  * rebuild.
+ *
+ * A background job with a share of the thread would fall behind at some send rate, and would then pay for disk reads
+ * too.
  */
 import type { LogIndex, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'

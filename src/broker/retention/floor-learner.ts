@@ -1,4 +1,9 @@
-/** Lets a follower whose disk takes no entries learn the group's floor from its peers, so that it can free space. */
+/**
+ * Lets a follower whose disk takes no entries learn the group's floor from its peers, so that it can free space.
+ *
+ * Such a follower cannot append the entry that raises its own floor. It deletes only applied entries, so its votes and
+ * acknowledgements stay valid.
+ */
 import { rethrowInvariant } from '../../base/assert.ts'
 import { logPosition } from '../../base/brand.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'

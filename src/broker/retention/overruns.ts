@@ -8,6 +8,9 @@
  * Rule: sends and failovers never increase the number of owners in overrun, because the ascending order charges as many
  * owners in full as any order can. Admission lets no owner grow beyond the quota. The total therefore stays within the
  * quota, plus for each owner in overrun the quota or the owner's size, whichever is larger.
+ *
+ * A new leader treats all existing data as admitted. Reserving room for the other owners at every failover would let
+ * the total grow without a bound.
  */
 import { fitsShare } from '../../base/access/fair-share.ts'
 import { assert } from '../../base/assert.ts'

@@ -1,4 +1,9 @@
-/** Decides on the leader whether a topic's own retention outranks the size limit (`RETENTION_KINDS`). */
+/**
+ * Decides on the leader whether a topic's own retention outranks the size limit (`RETENTION_KINDS`).
+ *
+ * A best-effort retention delays the floor instead of moving messages, so it needs no quota and refuses no sends. The
+ * cost is that a small topic holds whole segments.
+ */
 import { RETENTION_KINDS } from '../../base/attributes/topic.ts'
 import type { TopicView } from '../machine/view.ts'
 

@@ -1,4 +1,10 @@
-/** Proposes the deletions of subscriptions that name identities (`machine/subscription/creations.ts`), on the leader. */
+/**
+ * Proposes the deletions of subscriptions that name identities (`machine/subscription/creations.ts`), on the leader.
+ *
+ * RocketMQ's `deleteSubGroup` and `--broker-groups` aim a deletion at one broker group, and must not end positions in
+ * the others. Such a deletion is recorded as local, and becomes cluster-wide when no other broker group has the
+ * subscription.
+ */
 import { appendTo } from '../../base/collections.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
 import { expectReply } from '../catalog/name-resolver.ts'

@@ -1,4 +1,10 @@
-/** Which of this broker group's topics another group may hold. The leader replicates it (`machine/cluster/peer-topics.ts`). */
+/**
+ * Which of this broker group's topics another group may hold. The leader replicates it
+ * (`machine/cluster/peer-topics.ts`).
+ *
+ * A broker group that gets a topic while it cannot be reached is not known to hold it. Otherwise every outage would
+ * hold back every topic.
+ */
 import type { Millis } from '../../base/brand.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { BrokerContext } from '../context.ts'

@@ -8,6 +8,8 @@
  * - An expired message is counted when the consumer's position has passed it, never for a tentative plan.
  *
  * At most `labelSetsMax` topics and as many subscriptions have their own counters. The rest share the overflow counters.
+ *
+ * What a killed leader counted after its last scrape is lost, and a delivery whose reply is lost counts twice.
  */
 import type { LogIndex } from '../../base/brand.ts'
 import type { DropReason } from '../delivery/verdict.ts'

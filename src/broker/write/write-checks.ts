@@ -1,6 +1,6 @@
 /**
  * The checks that each source of new data must pass on the leader. `Admission` runs them, and `npm run generate` copies the
- * table to docs/decisions/overload.md. Commands that add no message or ledger entry are not listed: only the last disk reserve
+ * table to the README.md beside this file. Commands that add no message or ledger entry are not listed: only the last disk reserve
  * stops them (`GroupDiskSpace.refusalOf`). Neither are the copies with which retention and a change of protocol replace messages.
  */
 

@@ -1,4 +1,9 @@
-/** Owns the calls of one client: every call is queued, bounded, retried, cancelled and closed here. */
+/**
+ * Owns the calls of one client: every call is queued, bounded, retried, cancelled and closed here.
+ *
+ * Sends, control calls and polls wait in separate lanes, so that a burst of sends cannot let a delivery or a lease
+ * expire.
+ */
 import { onAbort } from '../../base/on-abort.ts'
 import type { Clock } from '../../base/ports.ts'
 import { MIB } from '../../base/units.ts'

@@ -1,6 +1,9 @@
 /**
  * A client for one service that several members offer: it stays with the address that worked last and goes on
  * to the next when that one is gone. Only for calls that may be repeated.
+ *
+ * The CLI does not use the public client, which retries until its timeout and hides the members' own error codes. A
+ * command must fail at once, and procedures must tell silence from refusal.
  */
 import { BrokerError, type ErrorCode, type Outcome } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'

@@ -1,6 +1,8 @@
 /**
  * Decides whose state is the more recent, for whole groups and for single items. An outdated group has a prefix of its log, so
  * it knows the cluster-wide changes up to the time of that prefix. It makes no calls.
+ *
+ * Ordering by that time needs no new state, and covers deletions, which leave no trace.
  */
 import { isTypeChangeInCluster } from '../../base/cluster/type-change.ts'
 import { PERMISSION_READ } from '../../broker/api/catalog.ts'

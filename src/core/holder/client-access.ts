@@ -1,6 +1,9 @@
 /**
  * The access of a client that authenticates once for its connection, as in MQTT and AMQP. It follows the users, the mode
  * and the quotas of its member, and audits each refusal.
+ *
+ * A connection is suspended, and not closed, while its member's users may be outdated. Closing would publish the wills
+ * of a whole fleet after one slow election.
  */
 import { type AccessControl, CURRENT_WAIT_MS_MAX } from '../../auth/access-control.ts'
 import type { Permission } from '../../auth/permission.ts'

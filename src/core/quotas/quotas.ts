@@ -1,6 +1,8 @@
 /**
  * Enforces the quotas on one member, for every protocol. The member that receives a client's write calls `admit` once,
  * after access control and before it forwards the write. It holds state only for the quotas that are set.
+ *
+ * A quota on connections refuses sends instead of connections, because clients send and consume over the same one.
  */
 import { unreachable } from '../../base/assert.ts'
 import { QUOTA_SETTINGS, type QuotaKey } from '../../base/attributes/settings.ts'

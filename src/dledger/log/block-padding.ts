@@ -1,6 +1,10 @@
 /**
  * Pads the body of a large entry with zeros, so that its record ends on a disk block boundary. Positions are equal on
  * all members, so each can write such records with direct I/O (store/direct-writer.ts). Pure.
+ *
+ * The padding is inside the record, because recovery could not distinguish padding at the end of a file from a lost
+ * write. It costs 2 KiB on average and one copy. A large entry after an unpadded one does not start on a boundary, so a
+ * group that mixes ledgers and messages gains little.
  */
 import { BLOCK_BYTES } from '../../base/limits.ts'
 import type { EncodedCommand } from '../replication/proposals.ts'

@@ -5,6 +5,9 @@
  * The index is paged. Only the tail and a small page cache are in memory; every other page has a three-number summary,
  * with which page-loader.ts reloads it. A page leaves the tail only once it is settled: committed and durable, and
  * therefore immutable.
+ *
+ * At a low send rate each message has its own entry, so a complete index could fill the memory. The cost of paging is
+ * an extra disk read for an old entry.
  */
 import { assert, broken } from '../../base/assert.ts'
 import { type LogIndex, type LogPosition, logIndex, logPosition, type Term } from '../../base/brand.ts'

@@ -1,4 +1,9 @@
-/** Decides which of two members of a group is fenced when one greets the other. Pure. */
+/**
+ * Decides which of two members of a group is fenced when one greets the other. Pure.
+ *
+ * A greeting from a later epoch fences a member whatever its membership says, because that history may have removed the
+ * sender or reused its id. Only peer TLS authenticates such a greeting.
+ */
 import type { GreetingRules, Hello } from '../peers/greeting-codec.ts'
 import { supersededReason, supersedes } from './cluster-lineage.ts'
 

@@ -4,6 +4,9 @@
  * - Failover: `surveyMember` on the surviving site's members, `planFailover`, then `followFailovers` on the plan's followers.
  * - Return: `readFailovers` at the active site, `surveyMember` on the old members, save the messages of the
  *   `mostComplete` one after its `divergenceOf`, then `followFailovers` on each.
+ *
+ * A log that is cut at the fork ends in a configuration in which the old site votes. `foundedAt` in the identity
+ * cancels such configurations, or the returned members could elect a second leader.
  */
 import { assert } from '../../base/assert.ts'
 import { type LogIndex, logIndex } from '../../base/brand.ts'

@@ -5,6 +5,9 @@
  *
  * An uncommitted record may be truncated meanwhile. Its write therefore starts in the same event-loop turn as its last
  * check, and a truncation of the files waits for that write (segment.ts).
+ *
+ * If no peer supplies an uncommitted record, the leader steps down and pauses its candidacy, so that the next leader's
+ * log replaces the record. Its votes still reflect its whole log, so no committed entry is at risk.
  */
 import type { LogIndex, NodeId } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'

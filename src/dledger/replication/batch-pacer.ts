@@ -3,6 +3,8 @@
  * busy leader briefly delays small batches. With several concurrent clients this frees CPU time on all members and
  * lowers latency. A lone command is never delayed, unless appends are throttled for a lagging member
  * (catch-up-throttle.ts), or it is deferred: such a command keeps its place in the queue but starts no entry.
+ *
+ * A leader change drops a deferred command, so only a command that its sender repeats anyway may be deferred.
  */
 import { ENTRY_BYTES_TARGET, UNCOMMITTED_BYTES_MAX, WRITE_BYTES_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'

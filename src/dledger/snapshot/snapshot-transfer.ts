@@ -1,6 +1,9 @@
 /**
  * Snapshot transfer, both sending and receiving, for members that cannot catch up from the log (thesis 5.3;
  * docs/decisions/replication.md). A snapshot is the tables at one entry and the retained log up to it.
+ *
+ * The Raft core decides on the installation. If the files were replaced first, the core would decide about a log that
+ * no longer exists.
  */
 import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
 import type { Clock, Disk, Kv, Logger } from '../../base/ports.ts'

@@ -2,6 +2,9 @@
  * Deletes the segments below the state machine's floor. Their entries can never be applied again, so the tables are
  * synced first. A checkpoint that covers them is also written first, so that the remaining log can rebuild the tables.
  * No entry is deleted until a state that includes it is known to load.
+ *
+ * A synced LevelDB write would not suffice, because the rows in an older LevelDB log file may not be in a table file
+ * yet. The memtables are therefore flushed.
  */
 import { JobHealth } from '../../base/health/job-health.ts'
 import { hasCode } from '../../store/has-code.ts'

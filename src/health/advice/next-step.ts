@@ -1,4 +1,9 @@
-/** Advice as data, and its sentences. The types appear in the output of `--json`: add, but never rename. Pure. */
+/**
+ * Advice as data, and its sentences. The types appear in the output of `--json`: add, but never rename. Pure.
+ *
+ * Error messages, `--json` and the runbook derive from this data. The simulated operator executes it, so the simulator
+ * tests the advice that users get.
+ */
 import { unreachable } from '../../base/assert.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 

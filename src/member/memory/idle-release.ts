@@ -5,6 +5,9 @@
  * Rule: after the start, every collection is incremental. A blocking one frees the hidden classes of the per-call
  * objects, of which a quiet process has none, and V8 then discards the optimized code of the whole message path. V8's
  * own memory reducer does the same, so bin/dledger.cjs turns it off.
+ *
+ * Node cannot call `malloc_trim`, so environment variables make glibc return large blocks when they are freed
+ * (config/allocator.ts).
  */
 import type { Clock } from '../../base/ports.ts'
 import { aligned, repeat } from '../../base/tasks/repeat.ts'

@@ -1,6 +1,9 @@
 /**
  * Reports to the leader which auto-renewed messages reached their clients, so that it starts renewing their claims.
  * Reports are delayed and batched, because most messages are acknowledged in the meantime.
+ *
+ * If the leader renewed every claim, a lost response would leave its messages held for hours. The cost is that a
+ * message is delivered again if its member fails before the report, even while its consumer is processing it.
  */
 import type { Clock } from '../../base/ports.ts'
 import type { Handle } from './handle.ts'

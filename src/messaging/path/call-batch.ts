@@ -1,6 +1,9 @@
 /**
  * Takes calls to a leader together: they share one timer, one retry loop and one forwarded call. Each has its own result,
  * and only those without one are retried.
+ *
+ * A retried call keeps its request key, so it has the same result at a new leader. A send that an earlier leader may
+ * have stored never fails with an error that implies that nothing was stored.
  */
 import { assert, broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'

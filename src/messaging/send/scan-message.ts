@@ -4,6 +4,9 @@
  * times are in range. Unknown fields may hold anything. The same pass hashes the attributes and finds the texts that
  * `check-message.ts` refuses.
  *
+ * The body is read twice, for its own CRC and for that of the log record. Deriving the record's CRC from those of the
+ * bodies is no faster for small messages, because it needs a second call into zlib for each.
+ *
  * Pure.
  */
 import { rangeEquals, utf8 } from '../../base/bytes.ts'

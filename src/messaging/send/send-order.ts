@@ -2,6 +2,9 @@
  * Serializes a client's sends to one message group on this member, so that a send that is retried at a new leader is never
  * overtaken by a later one. The first send of a queue is combined with those directly behind it, so that a pipelining client
  * is not limited to one message per round trip.
+ *
+ * The lanes of `path/lanes.ts` would not do. They order the calls to one broker group, so a send that waits for the new
+ * owner of its message group would be overtaken. A batch can also have several message groups.
  */
 import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'

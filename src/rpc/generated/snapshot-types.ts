@@ -23,7 +23,7 @@ export type SnapshotCalls = {
 export interface SaveSnapshotRequest {
   /**
    * The highest format level whose rows the caller verifies. Above it, the member verifies them. If it is not set, the
-   * rows of a level above 16 are also wrapped (docs/decisions/backups.md).
+   * rows of a level above 16 are also wrapped for the CLI of 1.0.0.
    */
   readonly formatLevelKnown: number
 }

@@ -1,6 +1,10 @@
 /**
  * The transport on the server of `@grpc/grpc-js` (docs/decisions/client-protocols.md). Accepted sockets are injected into the library,
  * and an interceptor hands each call of a `Method` to `GrpcJsCall`.
+ *
+ * It differs from the built-in transport. The byte budget omits up to 64 KiB of input for each call, and what that
+ * inflates to. Evicting a call with an unread response closes the connection. A drain refuses the calls in transit. A
+ * repeated metadata key has its values joined by commas, instead of the first value.
  */
 import {
   constants,

@@ -2,7 +2,7 @@
 import { type Cell, WRITE_CHECKS, type WriteCheck } from '../../../src/broker/write/write-checks.ts'
 import { table, withGenerated } from '../../support/generated-tables.ts'
 
-export const REFERENCE_PATH = 'docs/decisions/overload.md'
+export const REFERENCE_PATH = 'src/broker/write/README.md'
 
 const HEADINGS: Readonly<Record<WriteCheck, string>> = {
   diskSpace: 'Disk space',

@@ -1,4 +1,9 @@
-/** Applies the commands that create, update, delete, trim and expire ledgers. */
+/**
+ * Applies the commands that create, update, delete, trim and expire ledgers.
+ *
+ * Appends continue between the preview of an update and the update. The command therefore names the first entry that
+ * must stay, and `apply` enforces what the preview showed.
+ */
 import {
   IDS_END,
   BULK_STEP_COST_MAX,

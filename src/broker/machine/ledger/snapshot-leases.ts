@@ -1,4 +1,9 @@
-/** Keeps replaced snapshots while they are read and uploads while they grow, and deletes them afterwards. */
+/**
+ * Keeps replaced snapshots while they are read and uploads while they grow, and deletes them afterwards.
+ *
+ * Followers serve the reads, so the leases are replicated. They are bounded, so that a stuck reader cannot block trims
+ * forever.
+ */
 import { assert, broken } from '../../../base/assert.ts'
 import { LEDGER_SNAPSHOT_HOLD_MS } from '../../../base/limits.ts'
 import { type HoldSnapshot, ledgerRefused, type LedgerReply } from './commands.ts'

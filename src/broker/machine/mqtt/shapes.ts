@@ -1,6 +1,9 @@
 /**
  * Counts the distinct shapes (number of levels and places of wildcards) among the filters that share a first level, in order to
  * limit them. An owner is charged for every shape in which it has a filter.
+ *
+ * A name matches at most one filter of each shape, so the limit bounds the work of a publish in `apply`. It refuses a
+ * SUBSCRIBE, and never a publish.
  */
 import { Holdings, largestOf, overShare, type Owner } from '../../../base/access/fair-share.ts'
 import { MQTT_SHAPES_MAX } from '../../../base/mqtt/mqtt-limits.ts'

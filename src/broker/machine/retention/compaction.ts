@@ -3,6 +3,9 @@
  * so that a leader that finds the rise unfinished does not complete it as retention would.
  *
  * Compaction row: u8 version, u64 position, then to its end for each segment with copies: u64 position, u64 bytes.
+ *
+ * The row also has the size of the copies in each segment. `retention.bytes` leaves them out, or they would push the
+ * messages that were not moved out of the log early.
  */
 import type { LogPosition } from '../../../base/brand.ts'
 import { Reader, type Writer } from '../../../base/bytes.ts'

@@ -2,6 +2,8 @@
  * Merges moved rows into the pages of their queues, so that moved messages take no memory. `apply` cannot read a page, so
  * the command carries its value, and `apply` compares that with the page's checksum. Rows below a queue's minimum stay,
  * because their pages are about to be dropped.
+ *
+ * The cost is up to 4 KiB of log for each page.
  */
 import { assert } from '../../../base/assert.ts'
 import type { QueueOffset } from '../../../base/brand.ts'

@@ -6,6 +6,9 @@
  * `releaseKept` removes them from either end of the range. The queue's marks move independently of the range.
  *
  * Unowned row, keyed by u32 queue number: u8 version, then `FIELDS`, with the readings in the order of their readers.
+ *
+ * A reader proves nothing if its filter changes, if its filter is too long to record, or if it is deleted before the
+ * next round. The messages then stay.
  */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { BytesError, type Writer } from '../../../base/bytes.ts'

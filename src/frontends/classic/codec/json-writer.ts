@@ -1,4 +1,9 @@
-/** Writes JSON as UTF-8 into shared slabs, without building the text first. Pure. */
+/**
+ * Writes JSON as UTF-8 into shared slabs, without building the text first. Pure.
+ *
+ * A JSON request gets a JSON header in reply, because a request does not say which encodings its client can read.
+ * Binary replies were no faster, within the noise.
+ */
 
 const SLAB_BYTES = 16 * 1024
 const QUOTE = 0x22

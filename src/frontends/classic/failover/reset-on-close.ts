@@ -1,10 +1,14 @@
 /**
  * Sets SO_LINGER to 0 on connections, so that the kernel resets them if this process dies. Java clients before 5.1.3
- * ignore a FIN: their waiting pulls would run into a timeout of 30 s (docs/decisions/client-protocols.md).
+ * ignore a FIN: their waiting pulls would run into a timeout of 30 s.
  *
  * Node sets that option only while it closes a descriptor. The option belongs to the socket, however, so closing a
  * duplicate sets it and leaves the connection open. Node has no `dup` either: the process gets the duplicate by passing
  * the descriptor to itself over a Unix socket, with the bindings that `child_process` uses.
+ *
+ * Those bindings are deprecated. A child process could do the same with public interfaces, but would cost a process
+ * start for each batch of connections. The option is not set on the listener, because gRPC may share that port and a
+ * reset discards unsent output.
  */
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'

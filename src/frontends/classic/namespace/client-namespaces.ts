@@ -1,4 +1,10 @@
-/** Decides whether the namespace of a request applies, and remembers for `status` the clients whose namespace is ignored. */
+/**
+ * Decides whether the namespace of a request applies, and remembers for `status` the clients whose namespace is
+ * ignored.
+ *
+ * These namespaces have their own online setting, because 1.0.0 ignored them. Applying them at an upgrade would move
+ * clients away from their backlogs.
+ */
 import { BrokerError } from '../../../base/errors.ts'
 import { ignoredNamespacesText, type Problem } from '../../../base/health/problems.ts'
 import type { Clock } from '../../../base/ports.ts'

@@ -1,6 +1,9 @@
 /**
  * One Remoting connection: it reads frames, gathers writes, matches responses to the server's own requests, and applies
  * backpressure. A malformed frame, a client that does not read and a long silence each close this connection only.
+ *
+ * The socket is read as a `Readable`. Node offers `onread` for neither accepted nor wrapped sockets. Replacing the
+ * socket's `push` raised the rate of the Java client by 8%, but relies on Node's internals.
  */
 import type { Socket } from 'node:net'
 import type { Principal } from '../../../auth/principal.ts'

@@ -3,6 +3,9 @@
  *
  * Most reports are periodic, so after a crash the latest messages of QoS 1 are sent again. A report is urgent if a packet
  * of QoS 2 waits for it, or if it concerns a shared subscription, which is assigned more messages only after a report.
+ *
+ * The number of reports in each period is limited. With many active subscribers, the interval therefore grows instead
+ * of the load on the log, and so does the number of repeats after a crash.
  */
 import { assert } from '../../../base/assert.ts'
 import type { Delivery, Result } from '../../../broker/api/mqtt.ts'
