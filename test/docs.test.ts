@@ -49,7 +49,7 @@ test('every page that a source file cites exists', () => {
 
 test('the checks report what is missing and nothing else', () => {
   const links = [
-    '[a](../README.md) [b](#glossary) [c](https://example.com/x) `[d](code.md)`',
+    '[a](../README.md) [b](#principles) [c](https://example.com/x) `[d](code.md)`',
     '[e](gone.md) [f](#gone) [two\nlines](../README.md#gone)',
     '[g]: defined.md',
   ].join('\n')
@@ -63,7 +63,7 @@ test('the checks report what is missing and nothing else', () => {
     '.ci/gone',
     'src/gone.ts',
   ])
-  const comment = 'See docs/architecture.md#glossary, docs/architecture.md#gone and docs/gone.md.'
+  const comment = 'See docs/architecture.md#principles, docs/architecture.md#gone and docs/gone.md.'
   expect(missingCitations(comment)).toEqual(['docs/architecture.md#gone', 'docs/gone.md'])
   expect(anchors('# A `b_c`, [d](e)\n```\n# comment\n```\n## F\n## F')).toEqual(['a-b_c-d', 'f', 'f-1'])
 })
