@@ -2,9 +2,6 @@
  * The messages that retention must not delete, whatever the size and age of the log: those of a queue from `keptFrom` on,
  * its unowned ones, and the earlier ones that a keeping group has in flight or parked. The latter are kept one by one, so that a message that
  * no selector matches does not keep the consumed messages behind it.
- *
- * If a group holds at least half of the messages between the marks, as stopped consumers do, they all stay in their
- * queue, where a later subscription can still find them. That at most doubles the number of messages kept there.
  */
 import { millis, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { getOrAdd } from '../../base/collections.ts'
