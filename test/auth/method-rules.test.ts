@@ -92,7 +92,10 @@ test('every method has a rule and a row in the reference, and only health is ope
   ).split('\n### ')
   const undocumented = paths.filter((path) => {
     const [, service = '', method = ''] = path.split('/')
-    return !sections.some((section) => section.includes(service) && section.includes(`\`${method}\``))
+    const names = (section: string, prefix: string, name: string): boolean =>
+      section.includes(prefix) && section.includes(`\`${name}\``)
+    const qualified = `${service.replace('dledger.v1.', '')}/${method}`
+    return !sections.some((one) => names(one, service, method) || names(one, 'dledger.v1', qualified))
   })
   expect(undocumented).toEqual([])
 })

@@ -10,6 +10,23 @@ export const REFERENCE_PATH = 'docs/reference/cli.md'
 /** An option that this many commands share is described once. */
 const COMMON_COMMANDS_MIN = 10
 
+/** Options that several commands take together. A row names the set instead of its options. */
+const OPTION_SETS: Readonly<Record<string, readonly string[]>> = {
+  backup: ['--s3-config', '--backup-key-file', '--broker-group', '--backup', '--time'],
+  load: [
+    '--size',
+    '--rate',
+    '--duration',
+    '--batch',
+    '--inflight',
+    '--connections',
+    '--max-bytes',
+    '--queues',
+    '--namespace',
+    '--topic',
+  ],
+}
+
 const help = new Help()
 const cli = await cliProgram()
 const server = await serverProgram()
@@ -20,6 +37,9 @@ export function withCurrentTables(page: string): string {
   return withGenerated(page, {
     dledger: commandTable(server, new Set()),
     'common options': [...common].map((text) => `- ${text}`).join('\n'),
+    'option sets': Object.entries(OPTION_SETS)
+      .map(([name, flags]) => `- *${name} options*: ${flags.map((flag) => `\`${flag}\``).join(' ')}`)
+      .join('\n'),
     'dledger-cli': commandTable(cli, common),
   })
 }
@@ -34,16 +54,27 @@ function commonOptions(program: Command): Set<string> {
 
 /** Options are only named, because `--help` describes them. */
 function commandTable(program: Command, common: ReadonlySet<string>): string {
-  const flags = (command: Command): string =>
-    command.options
-      .filter((option) => !option.hidden && !common.has(optionText(option)))
-      .map(({ long, mandatory }) => (mandatory ? `**\`${long}\`**` : `\`${long}\``))
-      .join(' ')
+  const isCommon = (option: Option): boolean =>
+    common.has(optionText(option)) || (program === cli && option.long === '--json')
   const rows = leaves(program).map((command) => {
     const usage = [...pathOf(command), command.usage().replace('[options]', '').trim()].join(' ').trim()
-    return [`\`${usage}\``, [prose(command.description()), flags(command)].filter(Boolean).join('<br>')]
+    const options = command.options.filter((option) => !option.hidden && !isCommon(option))
+    return [`\`${usage}\``, [prose(command.description()), flagsText(options)].filter(Boolean).join('<br>')]
   })
   return table(['Command', 'Purpose and options'], rows)
+}
+
+function flagsText(options: readonly Option[]): string {
+  const has = (flag: string): boolean => options.some(({ long, mandatory }) => long === flag && !mandatory)
+  const isSwitch = (flag: string): boolean => options.some((one) => one.long === flag && one.isBoolean())
+  const sets = Object.entries(OPTION_SETS).filter(([, flags]) => flags.every(has))
+  const flags = options.flatMap(({ long = '', mandatory, negate }) => {
+    if (sets.some(([, members]) => members.includes(long))) return []
+    if (negate && isSwitch(long.replace('--no-', '--'))) return []
+    const flag = isSwitch(long) && has(long.replace('--', '--no-')) ? long.replace('--', '--[no-]') : long
+    return mandatory ? `**\`${flag}\`**` : `\`${flag}\``
+  })
+  return [...flags, ...sets.map(([name]) => `*${name} options*`)].join(' ')
 }
 
 function leaves(program: Command): Command[] {

@@ -9,6 +9,7 @@ import type { Declaration } from '../../../src/core/admin-method.ts'
 import { PROTO_FOLDER } from '../../../src/rpc/proto-files.ts'
 import { type CallDefinition, callsOf } from '../../../src/rpc/protos.ts'
 import { ADMIN_SERVICES, TOPIC_ID } from '../../support/admin-services.ts'
+import { table } from '../../support/generated-tables.ts'
 
 type Declared = Declaration<object, object>
 
@@ -27,17 +28,35 @@ function withPart(page: string, sections: readonly string[]): string {
   return [page.slice(0, start) + START, ...sections, page.slice(end)].join('\n\n')
 }
 
+/** One row for each requirement, and then the notes of the methods. */
 function permissionTables(): string[] {
-  return ADMIN_SERVICES.map(({ name: service, methods }) => {
-    const byText = new Map<string, string[]>()
-    for (const [name, call] of Object.entries(callsOf(service))) {
+  const methods = ADMIN_SERVICES.flatMap(({ name: service, methods }) =>
+    Object.entries(callsOf(service)).map(([name, call]) => {
       const method = methods[name] as Declared
-      const text = [...requirements(call, method), method.note ?? ''].join(' ').trim()
-      byText.set(text, [...(byText.get(text) ?? []), `\`${name}\`${method.audit === null ? '' : ' ●'}`])
-    }
-    const rows = [...byText].map(([text, names]) => [names.join(', '), text])
-    return `### ${service}\n\n${table(['Method', 'Requires'], rows)}`
-  })
+      return {
+        name: `\`${service.replace('dledger.v1.', '')}/${name}\``,
+        mark: method.audit === null ? '' : ' ●',
+        needs: requirements(call, method).join(' '),
+        note: method.note ?? '',
+      }
+    }),
+  )
+  const rows = joinedByKey(methods.map(({ needs, name, mark }) => [needs, name + mark]))
+  const notes = joinedByKey(methods.filter(({ note }) => note !== '').map(({ note, name }) => [note, name]))
+  return [
+    table(
+      ['Requires', 'Methods'],
+      rows.sort(([a], [b]) => a.localeCompare(b, 'en')),
+    ),
+    notes.map(([note, names]) => `- ${names}: ${note}`).join('\n'),
+  ]
+}
+
+/** Each distinct key with the list of its values, in the order of first appearance. */
+function joinedByKey(pairs: readonly (readonly [string, string])[]): [string, string][] {
+  const values = new Map<string, string[]>()
+  for (const [key, value] of pairs) values.set(key, [...(values.get(key) ?? []), value])
+  return [...values].map(([key, list]) => [key, list.join(', ')])
 }
 
 /** Runs the rule on a request whose strings are their field names, then without each string and with each flag. */
@@ -87,26 +106,16 @@ function apiTables(): string[] {
   root.resolvePath = (_origin, target) => join(PROTO_FOLDER, target)
   const files = readdirSync(join(PROTO_FOLDER, 'dledger/v1')).map((file) => `dledger/v1/${file}`)
   root.loadSync(files, { keepCase: true }).resolveAll()
-  return ADMIN_SERVICES.map(({ name, methods }) => {
+  const rows = ADMIN_SERVICES.flatMap(({ name, methods }) => {
     const service = root.lookupService(name)
-    const file = basename(service.filename ?? '')
-    const rows = service.methodsArray.map((call) => {
-      const { target, merge, audit, console } = methods[call.name] as Declared
-      const fields = call.resolvedRequestType?.fieldsArray.map((field) => `\`${field.name}\``) ?? []
-      return [
-        `\`${call.name}\`${audit === null ? '' : ' ●'}`,
-        `${call.requestStream ? 'A stream of ' : ''}${fields.join(', ')}`,
-        `${call.responseStream ? 'A stream of ' : ''}\`${call.responseType}\``,
-        `${target}${merge === null ? '' : ', merged'}`,
-        console === 'hidden' ? 'no' : 'yes',
-      ]
-    })
-    const links = `[\`${file}\`](../../proto/dledger/v1/${file}), [permissions](permissions.md#dledgerv1${service.name.toLowerCase()})`
-    return `## ${service.name}\n\n${links}\n\n${table(['Method', 'Request fields', 'Response', 'Target', 'Console'], rows)}`
+    const link = `[${service.name}](../../proto/dledger/v1/${basename(service.filename ?? '')})`
+    const byTarget = joinedByKey(
+      service.methodsArray.map((call) => {
+        const { target, merge } = methods[call.name] as Declared
+        return [`${target}${merge === null ? '' : ', merged'}`, `\`${call.name}\``]
+      }),
+    )
+    return byTarget.map(([target, names], index) => [index === 0 ? link : '', names, target])
   })
-}
-
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`
-  return [line(head), `${'|---'.repeat(head.length)}|`, ...rows.map(line)].join('\n')
+  return [table(['Service', 'Methods', 'Target'], rows)]
 }

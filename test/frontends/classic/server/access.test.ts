@@ -99,7 +99,7 @@ test('the reference lists exactly the requests that are served, and marks the au
     'utf8',
   )
   const section = reference.split('\n## ').find((one) => one.startsWith('Remoting requests')) ?? ''
-  const listed = section.split('\n').flatMap((row) => row.split('|')[1]?.match(/`\w+`(?: ●)?/g) ?? [])
+  const listed = section.split('\n').flatMap((row) => row.split('|')[2]?.match(/`\w+`(?: ●)?/g) ?? [])
   expect(listed.sort()).toEqual(served.sort())
 })
 
