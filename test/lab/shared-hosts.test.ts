@@ -1,9 +1,9 @@
-/** Follows docs/operating/shared-hosts.md on hosts that run systemd. Each scenario leaves the groups healthy. */
+/** Several groups on hosts that run systemd, as in docs/operating/cluster.md. Each scenario leaves the groups healthy. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { blocksUnder } from '../integration/machines/manual.ts'
 import { Lab, SERVERS } from './lab.ts'
 
-const PAGE = 'docs/operating/shared-hosts.md'
+const PAGE = 'docs/operating/cluster.md'
 const WAIT = { timeout: 180_000, interval: 1_000 }
 const MEMBERS = "'dledger-broker@*'"
 

@@ -1,4 +1,4 @@
-/** The limits of the console's API. docs/operating/console.md lists them. */
+/** The limits of the console's API. */
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 
 /** A request, including the reading of its body, ends after this long. */
