@@ -18,7 +18,7 @@ const UNITS: Readonly<Record<string, string>> = {
   天: 'day',
 }
 
-const originals = filesBelow(['docs/using', 'docs/tutorials', 'docs/operating'])
+const originals = filesBelow(['docs/using', 'docs/tutorial.md', 'docs/operating'])
 
 test.each(['README.zh-CN.md', ...filesBelow(['docs/zh-CN'])])('%s agrees with its original', (path) => {
   const found = path.startsWith('docs/')

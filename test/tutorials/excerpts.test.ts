@@ -1,14 +1,23 @@
-/** The tutorials show the code that they run. */
+/** The tutorial shows the code that it runs. */
 import { expect, test } from 'vitest'
 import { textOf } from '../support/tree.ts'
-import { blocksOf, PROGRAMS } from './pages.ts'
+import { allBlocks, blocksOf, PROGRAMS } from './pages.ts'
+
+const VARIANT_OF_LANGUAGE: Readonly<Record<string, string>> = { js: 'node', php: 'http' }
+
+const excerpts = allBlocks().filter(({ language, file }) => language !== 'sh' && file === undefined)
+const variantOf = (language: string) => VARIANT_OF_LANGUAGE[language] ?? language
+
+test('each excerpt is in the language of a program', () => {
+  expect(excerpts.filter(({ language }) => !(variantOf(language) in PROGRAMS))).toEqual([])
+})
 
 test.each(Object.entries(PROGRAMS))('each excerpt of the %s tutorial is in %s', (tutorial, file) => {
   const unindented = (text: string) => text.replace(/^\s+/gm, '')
   const program = unindented(textOf(`examples/tutorial/${tutorial}/${file}`))
-  const excerpts = blocksOf(tutorial).filter(({ language, file }) => language !== 'sh' && file === undefined)
-  expect(excerpts).not.toEqual([])
-  for (const part of excerpts.flatMap(({ code }) => code.split(/^(?:\/\/|#) \.\.\.\n/m)))
+  const own = excerpts.filter(({ language }) => variantOf(language) === tutorial)
+  expect(own).not.toEqual([])
+  for (const part of own.flatMap(({ code }) => code.split(/^(?:\/\/|#) \.\.\.\n/m)))
     expect(program).toContain(unindented(part))
 })
 
@@ -22,13 +31,9 @@ test.each(['java', 'go', 'python', 'node'])(
   },
 )
 
-test('the quick start and the tutorials can follow each other on one cluster', () => {
-  const created = new Map<string, string>()
-  for (const { code } of Object.keys(PROGRAMS).flatMap(blocksOf)) {
-    for (const [command, topic = ''] of code.matchAll(/topic create (\S+).*/g)) {
-      expect.soft(command).toBe(created.get(topic) ?? command)
-      created.set(topic, command)
-    }
-  }
-  for (const topic of created.keys()) expect(textOf('README.md')).not.toContain(`/topics/${topic}/`)
+test('the quick start and the tutorial can follow each other on one cluster', () => {
+  const created = allBlocks().flatMap(({ code }) => code.match(/(?<=topic create )\S+/g) ?? [])
+  expect(created).not.toEqual([])
+  expect(created).toEqual([...new Set(created)])
+  for (const topic of created) expect(textOf('README.md')).not.toContain(`/topics/${topic}/`)
 })

@@ -1,4 +1,4 @@
-// The program of docs/tutorials/go.md.
+// The Go program of docs/tutorial.md.
 package main
 
 import (

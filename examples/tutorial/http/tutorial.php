@@ -1,5 +1,5 @@
 <?php
-// The program of docs/tutorials/http.md.
+// The HTTP program of docs/tutorial.md.
 
 function send(string $topic, string $body, string $key, ?string $messageGroup = null): void
 {

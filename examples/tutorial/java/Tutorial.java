@@ -23,7 +23,7 @@ import org.apache.rocketmq.client.apis.message.MessageView;
 import org.apache.rocketmq.client.apis.producer.TransactionChecker;
 import org.apache.rocketmq.client.apis.producer.TransactionResolution;
 
-/** The program of docs/tutorials/java.md. */
+/** The Java program of docs/tutorial.md. */
 public final class Tutorial {
   static final ClientServiceProvider provider = ClientServiceProvider.loadService();
   static final ClientConfiguration configuration = configuration();

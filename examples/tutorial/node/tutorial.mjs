@@ -1,4 +1,4 @@
-/** The program of docs/tutorials/node.md. */
+/** The Node program of docs/tutorial.md. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { format } from 'node:util'
 import { context, propagation, trace } from '@opentelemetry/api'

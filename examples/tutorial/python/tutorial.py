@@ -1,4 +1,4 @@
-"""The program of docs/tutorials/python.md."""
+"""The Python program of docs/tutorial.md."""
 
 import os
 import sys
