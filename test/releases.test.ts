@@ -26,6 +26,11 @@ test('each release after the first has only its three headings, with the upgrade
   for (const section of sections) expect(section.split('\n')[4]).toBe('### Before you upgrade')
 })
 
+test('the newest section of the changelog has fewer than 800 words', () => {
+  const [, newest = ''] = textOf('CHANGELOG.md').split(/^(?=## )/m)
+  expect(newest.trim().split(/\s+/).length).toBeLessThan(800)
+})
+
 test('the commands of the manual name the files and the image of this version', () => {
   const pages = [
     'README.md',
