@@ -28,7 +28,7 @@ export class ClaimFeed extends Feed {
   }
 
   protected get wantedCount(): number {
-    return this.queued.length > TAKE_COUNT_MAX ? 0 : this.sink.credit - this.queued.length
+    return this.queuedCount > TAKE_COUNT_MAX ? 0 : this.sink.credit - this.queuedCount
   }
 
   protected barrier(done: () => void): void {
@@ -42,7 +42,7 @@ export class ClaimFeed extends Feed {
 
   #taken(result: Result): void {
     if (result.type === 'taken') {
-      this.queued.push(...result.receipts)
+      this.enqueue(result.receipts)
       if (!this.isClosed) return this.fetched(result.isExhausted ? 'exhausted' : 'more')
       this.#releaseFrom(0)
       return this.host.settlements.flush()
@@ -61,7 +61,7 @@ export class ClaimFeed extends Feed {
 
   #releaseFrom(count: number): void {
     assert(!this.isReading || this.isClosed, 'the receipts of a read in progress stay queued')
-    if (this.queued.length > count)
-      for (const receipt of this.queued.splice(count)) this.settle(receipt, 'release')
+    if (this.queuedCount > count)
+      for (const receipt of this.truncateQueue(count)) this.settle(receipt, 'release')
   }
 }

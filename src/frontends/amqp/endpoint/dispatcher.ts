@@ -131,7 +131,7 @@ export class Dispatcher implements Sink, Sender {
   #answerFlow(): void {
     if (this.#queuedCount > 0 || this.#isClosed) return
     const drain = this.isDraining
-    const isDrained = drain && (this.credit === 0 || this.feed?.isDry !== false)
+    const isDrained = drain && (this.credit === 0 || this.feed?.isCaughtUp !== false)
     if (!isDrained && !this.#owesEcho) return
     if (isDrained) {
       this.#useCredit(this.credit)

@@ -1,4 +1,7 @@
-/** Supplies one link with messages in two steps: a fetch gets receipts from the source, and a read gets their messages. */
+/**
+ * Supplies one link with messages in two steps: a fetch gets receipts from the source, and a read gets their messages. `Feed`
+ * owns the queue of receipts between the steps, and schedules both. A subclass supplies the source and handles settlements.
+ */
 import { TAKE_COUNT_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { assert } from '../../../base/assert.ts'
 import type { Outgoing, Receipt } from '../../../broker/api/amqp.ts'
@@ -34,9 +37,9 @@ export abstract class Feed {
   /** The id of the link in the log. */
   readonly link: number
   /** The receipts whose messages are read and delivered next. Rule: during a read, receipts are only appended. */
-  protected queued: Receipt[] = []
-  protected isReading = false
-  protected isClosed = false
+  #queued: Receipt[] = []
+  #isReading = false
+  #isClosed = false
   /** A barrier or a fetch is in flight. */
   #isFetching = false
   #mayHaveMore = true
@@ -59,8 +62,8 @@ export abstract class Feed {
   protected abstract fetch(countMax: number): void
 
   /** Whether every message that was available at the last `synchronize` has been delivered. */
-  get isDry(): boolean {
-    return this.#hasReachedEnd && !this.#isFetching && this.queued.length === 0
+  get isCaughtUp(): boolean {
+    return this.#hasReachedEnd && !this.#isFetching && this.#queued.length === 0
   }
 
   /** The source may have new messages. */
@@ -80,7 +83,7 @@ export abstract class Feed {
     // A drain completes when a fetch first finds the source empty, so that a fast producer cannot prolong it.
     const mayFetch = this.#mayHaveMore && !this.#isFetching && !(this.sink.isDraining && this.#hasReachedEnd)
     const countMax = mayFetch ? Math.min(this.wantedCount, TAKE_COUNT_MAX) : 0
-    const mayRead = this.queued.length > 0 && !this.isReading
+    const mayRead = this.#queued.length > 0 && !this.#isReading
     if ((countMax <= 0 && !mayRead) || !this.sink.checkReady()) return
     const { pauses } = this.host.shared
     if (pauses.size > 0 && pauses.has(this.#pauseKey)) return this.sink.retry()
@@ -89,7 +92,37 @@ export abstract class Feed {
   }
 
   close(): void {
-    this.isClosed = true
+    this.#isClosed = true
+  }
+
+  protected get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  /** Whether a read is waiting or in progress. */
+  protected get isReading(): boolean {
+    return this.#isReading
+  }
+
+  /** The number of receipts that await delivery. */
+  protected get queuedCount(): number {
+    return this.#queued.length
+  }
+
+  /** Appends fetched receipts to the queue. */
+  protected enqueue(receipts: readonly Receipt[]): void {
+    this.#queued.push(...receipts)
+  }
+
+  /** Puts receipts back for redelivery, and sorts all queued receipts by their position in the source. */
+  protected requeue(receipts: readonly Receipt[]): void {
+    assert(!this.#isReading, 'the queue is reordered only between reads')
+    this.#queued = [...receipts, ...this.#queued].sort((a, b) => a.queue - b.queue || a.offset - b.offset)
+  }
+
+  /** Keeps the first `count` queued receipts, and returns the others. */
+  protected truncateQueue(count: number): Receipt[] {
+    return this.#queued.splice(count)
   }
 
   /**
@@ -117,12 +150,12 @@ export abstract class Feed {
 
   /** Queues `read` among the member's reads. If `read` resolves to false, the next attempt waits for the holder's tick. */
   protected read(read: () => Promise<boolean>): void {
-    assert(!this.isReading, 'a feed has one read in flight')
-    this.isReading = true
+    assert(!this.#isReading, 'a feed has one read in flight')
+    this.#isReading = true
     this.host.shared.reads.add(this.host.permissions.user, async () => {
       try {
         const isDone = await read()
-        this.isReading = false
+        this.#isReading = false
         if (isDone) this.sink.wake()
         else this.sink.retry()
       } catch (error) {
@@ -133,8 +166,8 @@ export abstract class Feed {
 
   /** Delivers the messages of the first queued receipts, and returns whether the link took any. The rest are read again later. */
   protected deliverQueued(messages: readonly (Outgoing | undefined)[]): boolean {
-    assert(this.isReading, 'only a read delivers, so the messages match the first receipts')
-    return this.queued.splice(0, this.sink.deliver(this.queued, messages)).length > 0
+    assert(this.#isReading, 'only a read delivers, so the messages match the first receipts')
+    return this.#queued.splice(0, this.sink.deliver(this.#queued, messages)).length > 0
   }
 
   get #pauseKey(): string {
@@ -156,9 +189,9 @@ export abstract class Feed {
   }
 
   async #readQueued(): Promise<boolean> {
-    if (this.isClosed || !this.sink.checkReady()) return true
-    const receipts = this.queued.slice(0, Math.min(this.sink.credit, TAKE_COUNT_MAX))
+    if (this.#isClosed || !this.sink.checkReady()) return true
+    const receipts = this.#queued.slice(0, Math.min(this.sink.credit, TAKE_COUNT_MAX))
     const messages = await this.host.shared.read(receipts)
-    return this.isClosed || (messages !== undefined && this.deliverQueued(messages))
+    return this.#isClosed || (messages !== undefined && this.deliverQueued(messages))
   }
 }
