@@ -3,7 +3,7 @@ import { millis, type Millis } from '../../src/base/brand.ts'
 import { utf8, Writer } from '../../src/base/bytes.ts'
 import { hash64 } from '../../src/base/encoding/hash64.ts'
 import type { Prng } from '../../src/base/prng.ts'
-import { LitePlanner, LiteTurns } from '../../src/broker/lite/lite-planner.ts'
+import { LitePlanner, LiteRotation } from '../../src/broker/lite/lite-planner.ts'
 import { type BrokerMachine, MESSAGE_TYPE_LITE, plainPolicy } from '../../src/broker/machine/index.ts'
 import type { Command, QueueNumber, Receipt, Reply } from '../../src/broker/machine/commands.ts'
 import type { GroupView, TopicView } from '../../src/broker/machine/view.ts'
@@ -24,7 +24,7 @@ interface LiteCall {
 
 export class LiteClient {
   readonly #number: number
-  readonly #turns = new LiteTurns()
+  readonly #turns = new LiteRotation()
   #requests = 0
   #messages = 0
   #receipts: Receipt[] = []
@@ -111,7 +111,7 @@ export class LiteClient {
       pointer: (queue, offset) => machine.pointerInMemory(queue, offset) ?? SOME_POINTER,
       stored: () => undefined,
       busy: new Set(),
-      liteTurns: this.#turns,
+      liteRotation: this.#turns,
     })
     const request = { filter: ALL_MESSAGES, messagesMax: prng.below(6, 1) }
     const { lanes, cursors, messages } = planner.plan(request, this.#hash)

@@ -10,7 +10,7 @@ import { isRetryFirst } from '../delivery/queue-order.ts'
 import type { MessageLookup, PointerLookup } from '../delivery/scanner.ts'
 import type { ReceiveRequest } from '../leader-port.ts'
 import type { ClientHash, Command, QueueNumber, RequestKey } from '../machine/commands.ts'
-import { LitePlanner, type LiteTurns } from '../lite/lite-planner.ts'
+import { LitePlanner, type LiteRotation } from '../lite/lite-planner.ts'
 import { LiteRedrivePlanner } from '../lite/lite-redrive-planner.ts'
 import { MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -49,7 +49,7 @@ export interface RoundOptions {
   readonly stored: MessageLookup
   /** Queues with claims in progress, whose state is unknown. */
   readonly busy: ReadonlySet<QueueNumber>
-  readonly liteTurns: LiteTurns
+  readonly liteRotation: LiteRotation
   /** As in `ScannerOptions`. */
   readonly filters?: RunningFilters | undefined
 }

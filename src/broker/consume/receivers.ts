@@ -3,16 +3,26 @@
  * planned when it arrives, when messages arrive in its topic, when a claim on its queues ends, and when a message
  * becomes visible again.
  *
- * The receivers of a wait list are planned together, as one round of claims, and all claims of one turn share a log entry.
+ * A *wait list* has the receivers of one consumer group and topic. A *pass* (`#plan`) chooses messages for its idle receivers.
+ * The claims that one pass proposes are a *round* (`#claim`). All rounds of one iteration of the event loop share a log entry.
  * Receivers that are idle when a send enters the log claim its messages in the same entry (`early-claims.ts`).
  *
- * Five throttles can delay a round. `#pump` asks them in this order, and each wakes the list when it no longer holds it:
+ * Five throttles can delay a round. They are asked in this order, and each starts a new pass when it releases the list:
  *
- * 1. `filter-budget.ts`: the list has filters, and the scheduler has no time left for them.
- * 2. `empty-rounds.ts`: the last rounds claimed nothing.
- * 3. `plan-reads.ts`: the last plan missed data, which is being read.
- * 4. `small-claims.ts`: the last plan had a small reply, and too many such claims are in progress.
- * 5. `busy-queues.ts`: a queue has claims in progress. The other queues are planned.
+ * | Throttle           | Asked by      | Holds while                                  | Releases when            |
+ * |--------------------|---------------|----------------------------------------------|--------------------------|
+ * | `filter-budget.ts` | `#pump`       | the scheduler has no time for filters        | the scheduler resumes it |
+ * | `empty-rounds.ts`  | `#isHeldBack` | the last two rounds claimed nothing          | its timer fires          |
+ * | `plan-reads.ts`    | `#isHeldBack` | data that the last pass missed is being read | the read ends            |
+ * | `small-claims.ts`  | `#isHeldBack` | the list's small round is deferred           | other small rounds end   |
+ * | `busy-queues.ts`   | the planners  | a queue has a round in progress              | that round ends          |
+ *
+ * The first four hold the whole list, and the last holds single queues. Rule: a held list keeps no plan, so a pass that a throttle
+ * refuses loses nothing. The throttles do not know each other, and interact only in these ways:
+ *
+ * - A pass that starts a read is not deferred, and neither is the pass that uses the read (`Urgency`).
+ * - At a polling deadline, a deferred or queued pass runs before the receive ends (`#setPollTimer`). A pause or a read still holds.
+ * - An early claim runs no filter, so it needs no filter budget. It counts as a small round, but is skipped instead of deferred.
  *
  * A group with a delivery rate or an in-flight limit is planned only as far as `delivery-limits.ts` allows.
  *
@@ -36,7 +46,7 @@ import { ALL_MESSAGES } from '../filter/tag-filter.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
 import { hasLiteSubscribers } from '../lite/lite-long-poll.ts'
-import { LiteTurns } from '../lite/lite-planner.ts'
+import { LiteRotation } from '../lite/lite-planner.ts'
 import type {
   ClaimedMessage,
   ClaimPart,
@@ -72,7 +82,10 @@ import type { RunningFilters } from '../filter/running-filters.ts'
 /** How long after its polling time a receive continues a scan that the scheduler has interrupted. */
 const CUT_SCAN_GRACE_MS = 250
 
-/** Whether `SmallClaims` may defer the round that a pass plans. */
+/**
+ * Whether `SmallClaims` may defer the round that a pass plans. A pass is `now` if the list has already waited: for a deferral, a
+ * disk read, a delivery limit or its polling deadline. The urgency does not affect the other throttles.
+ */
 type Urgency = 'deferrable' | 'now'
 
 /** One receiver's share of a round. */
@@ -102,7 +115,8 @@ export class Receivers {
   readonly #options: ReceiversOptions
   readonly #smallClaims = new SmallClaims<WaitList>()
   readonly #waitLists: LongPolls
-  readonly #liteTurns = new LiteTurns()
+  /** Serves the lite topics of each group in round-robin order. */
+  readonly #liteRotation = new LiteRotation()
 
   constructor(options: ReceiversOptions) {
     const { clock, reader, matcher } = options
@@ -298,7 +312,7 @@ export class Receivers {
     else waitList.budget.runPass(() => this.#plan(waitList, urgency))
   }
 
-  /** Whether a throttle holds back the whole list. */
+  /** Whether a pause after empty rounds, a disk read or a deferral holds the whole list. */
   #isHeldBack(waitList: WaitList): boolean {
     return waitList.emptyRounds.isPaused || waitList.reads.isReading || this.#smallClaims.isDeferred(waitList)
   }
@@ -311,8 +325,11 @@ export class Receivers {
     const { plans, missing } = this.#planRound(waitList, round)
     if (missing.length > 0) void this.#read(waitList, missing)
     if (plans.length === 0) return
+    // A plan that missed data is short for lack of that data, and not for lack of messages.
     const isSmall = missing.length === 0 && isSmallRound(plans) && this.#isUnordered(waitList)
-    if (isSmall && urgency === 'deferrable' && !this.#smallClaims.isOpen) {
+    const mustDefer = isSmall && urgency === 'deferrable' && !this.#smallClaims.isOpen
+    if (mustDefer) {
+      // The round's only plan is discarded, so the next pass starts at the same queue.
       waitList.rotation--
       this.#smallClaims.defer(waitList)
     } else void this.#claim(waitList, plans, isSmall)
@@ -348,11 +365,12 @@ export class Receivers {
       reader,
       matcher,
       stored: waitList.reads.lookup(),
-      liteTurns: this.#liteTurns,
+      liteRotation: this.#liteRotation,
       filters: waitList.filters?.areSeveral === true ? waitList.filters : undefined,
     }
   }
 
+  /** Plans for each idle receiver. Under a delivery limit, `room` is the number of messages that the group may still get. */
   #planRound(waitList: WaitList, round: RoundOptions): { plans: Planned[]; missing: Missing[] } {
     const hasLimit = isLimited(round.group)
     let room = hasLimit ? this.#roomFor(waitList, round) : 0
@@ -361,7 +379,11 @@ export class Receivers {
     const plans: Planned[] = []
     let missing: Map<string, Missing> | undefined
     const due = waitList.lite?.due(round, waitList.waiting) ?? waitList.waiting
-    for (const waiting of hasLimit ? this.#options.limits.inTurn(waitList.groupId, due, clientKey) : due) {
+    // The room may not suffice for all receivers, so the clients that have waited longest go first.
+    const ordered = hasLimit
+      ? this.#options.limits.leastRecentlyServedFirst(waitList.groupId, due, clientKey)
+      : due
+    for (const waiting of ordered) {
       if (waiting.state !== 'idle') continue
       if (hasLimit && room === 0) {
         waitList.lite?.recheck(waiting)
@@ -384,8 +406,10 @@ export class Receivers {
         plans.push({ waiting, plan, isCut: waitList.budget.isSpent })
         waitList.rotation++
         if (hasLimit) room -= plan.chosen.length
-      } else if (plan.missing.length === 0 && waitList.lite === undefined && round.filters === undefined)
+      } else if (plan.missing.length === 0 && waitList.lite === undefined && round.filters === undefined) {
+        // The topic has nothing for this group. Only with lite topics or several filters could another receiver find more.
         break
+      }
     }
     return { plans, missing: missing === undefined ? [] : [...missing.values()] }
   }
@@ -426,6 +450,7 @@ export class Receivers {
     if (isSmall) this.#smallClaims.started()
     const queues = waitList.busy.occupy(plans.map(({ plan }) => plan.queues))
     const changed = await Promise.all(plans.map((planned) => this.#claimOne(waitList, planned)))
+    // The end of a round releases its queues, may start a pause, and may resume deferred lists.
     waitList.busy.release(queues)
     this.#waitLists.closeIfEmpty(waitList)
     waitList.emptyRounds.ended(!changed.includes(true), () => this.#pump(waitList))

@@ -15,7 +15,7 @@ import { type Asker, type DeliveryLimits, isLimited } from '../delivery/delivery
 import type { MessageLookup } from '../delivery/scanner.ts'
 import type { ReceiveRequest } from '../leader-port.ts'
 import { hasLiteSubscribers, LiteLongPolls } from '../lite/lite-long-poll.ts'
-import { LiteTurns } from '../lite/lite-planner.ts'
+import { LiteRotation } from '../lite/lite-planner.ts'
 import type { ClientHash, GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { claimKeyOf } from './claim-keys.ts'
@@ -212,10 +212,10 @@ export class Watchers {
     }
     const stored: MessageLookup = (pointer) => reader.cachedNoCopy(pointer)
     // These plans are discarded, so they must not use up the turns of lite topics.
-    const liteTurns = new LiteTurns()
+    const liteRotation = new LiteRotation()
     const now = this.#options.now()
     const filters = list.filters?.areSeveral === true ? list.filters : undefined
-    const round = { view, group, topic, now, busy: NO_QUEUES, reader, matcher, stored, liteTurns, filters }
+    const round = { view, group, topic, now, busy: NO_QUEUES, reader, matcher, stored, liteRotation, filters }
     const planFor = roundPlanner(round)
     let isWoken = false
     for (const watcher of only ? [only] : (list.lite?.due(round, list.watchers) ?? list.watchers)) {

@@ -143,7 +143,7 @@ export class DeliveryLimits {
   }
 
   /** Sorts items so that the least recently served key comes first. */
-  inTurn<T>(groupId: GroupId, items: Iterable<T>, keyOf: (item: T) => string): T[] {
+  leastRecentlyServedFirst<T>(groupId: GroupId, items: Iterable<T>, keyOf: (item: T) => string): T[] {
     const turns = this.#budgets.get(groupId)?.turns
     return Array.from(items, (item) => ({ item, turn: turns?.get(keyOf(item)) ?? 0 }))
       .sort((one, other) => one.turn - other.turn)
@@ -266,7 +266,7 @@ export class DeliveryLimits {
   /** Wakes the askers in turn for as long as there is room. An asker plans before its `wake` returns. */
   #wake(budget: Budget): void {
     const group = this.#options.view.groupById(budget.groupId)
-    const askers = this.inTurn(budget.groupId, budget.waiting, ({ key }) => key)
+    const askers = this.leastRecentlyServedFirst(budget.groupId, budget.waiting, ({ key }) => key)
     if (group === undefined || !isLimited(group)) {
       this.#close(budget)
       for (const asker of askers) asker.wake?.()

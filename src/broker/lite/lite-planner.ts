@@ -22,7 +22,7 @@ function turnKey(groupId: GroupId, queue: QueueNumber): number {
 }
 
 /** The turn in which each group was last served from each lite topic. */
-export class LiteTurns {
+export class LiteRotation {
   readonly #turns = new Map<number, number>()
   #turn = 0
 
@@ -54,7 +54,7 @@ export interface LitePlannerOptions extends ScannerOptions {
   readonly pointer: PointerLookup
   /** Queues with claims in progress, whose state is unknown. */
   readonly busy: ReadonlySet<QueueNumber>
-  readonly liteTurns: LiteTurns
+  readonly liteRotation: LiteRotation
 }
 
 /** The plan for one receiver, with the queues of the lite topics that it uses. */
@@ -84,12 +84,12 @@ export class LitePlanner {
   }
 
   #planSubscribed(draft: LiteDraft, client: ClientHash): void {
-    const { group, liteTurns } = this.#options
-    for (const queue of liteTurns.inOrder(group.id, this.#subscribedWork(client))) {
+    const { group, liteRotation } = this.#options
+    for (const queue of liteRotation.inOrder(group.id, this.#subscribedWork(client))) {
       if (draft.full) break
       if (!this.#planQueue(draft, queue)) continue
       this.#taken.add(queue)
-      liteTurns.taken(group.id, queue)
+      liteRotation.taken(group.id, queue)
     }
   }
 
@@ -125,13 +125,13 @@ export class LitePlanner {
    * with new messages, so that neither kind starves.
    */
   *#sharedWork(): Generator<QueueNumber> {
-    const { view, group, topic, now, busy, liteTurns } = this.#options
+    const { view, group, topic, now, busy, liteRotation } = this.#options
     const lanes = view.readyLanes(group.id, topic.id, now, busy.size + WILDCARD_VISITS_MAX)
     const again = lanes.flatMap((lane) => lane.next(1).map(({ queue }) => queue)).values()
     const fresh = view.liteWork(group.id, topic.id).values()
     for (;;) {
       const [first, second] =
-        lanes.length > 0 && liteTurns.isRedeliveryNext(group.id) ? [again, fresh] : [fresh, again]
+        lanes.length > 0 && liteRotation.isRedeliveryNext(group.id) ? [again, fresh] : [fresh, again]
       const queue = nextIdle(first, busy) ?? nextIdle(second, busy)
       if (queue === undefined) return
       yield queue

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { millis, queueOffset } from '../../../../src/base/brand.ts'
 import { LITE_EMPTY_MS, LITE_POSITIONS_MAX } from '../../../../src/base/limits.ts'
 import { ALL_MESSAGES } from '../../../../src/broker/filter/tag-filter.ts'
-import { LitePlanner, LiteTurns } from '../../../../src/broker/lite/lite-planner.ts'
+import { LitePlanner, LiteRotation } from '../../../../src/broker/lite/lite-planner.ts'
 import type { Reply } from '../../../../src/broker/machine/commands.ts'
 import { plainPolicy } from '../../../../src/broker/machine/index.ts'
 import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
@@ -129,7 +129,7 @@ test('a plan visits only the lite topics that it delivers, however many wait or 
     pointer: (queue, offset) => scene.pointer(queue, offset),
     stored: () => undefined,
     busy: new Set(),
-    liteTurns: new LiteTurns(),
+    liteRotation: new LiteRotation(),
   })
   const plan = () => planner.plan({ filter: ALL_MESSAGES, messagesMax: 2 }, clientHash(2)).queues
   expect([plan(), plan()]).toEqual([[scene.queueOf('t500')], [scene.queueOf('t501')]])
