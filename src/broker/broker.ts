@@ -215,7 +215,7 @@ export class Broker {
     this.operations = shared.operations
     this.ledgerWriters = shared.ledgerWriters
 
-    const protocols = wireProtocols(shared)
+    const protocols = wireProtocols(foundation, delivery, retention, shared)
     this.repeats = protocols.repeats
     this.deduplicator = protocols.deduplicator
     this.leases = protocols.leases

@@ -40,22 +40,61 @@ interface Leased {
   readonly leases: Leases
 }
 
-interface Earlier extends Foundation, Delivery, RetentionParts, OperationParts {}
-
-interface Shared extends Earlier, Leased {
+/** What the jobs that expire state ask before they act. */
+interface ExpiryInputs {
   readonly timeWithLeader: () => number
+  /** False while the group's disk reserve is exhausted. */
   readonly canWrite: () => boolean
 }
 
-export function wireProtocols(earlier: Earlier): Protocols {
-  const { options, context, jobs, time, grace, groupSpace } = earlier
-  const timeWithLeader = (): number => time.timeWithLeader()
-  const canWrite = (): boolean => !groupSpace.isReserveExhausted
-  const repeats = new DroppedRepeats(earlier.log)
+/**
+ * Every protocol gets the foundation. The calls below list all other parts that each one gets. Their order is the order in which
+ * the jobs are added.
+ */
+export function wireProtocols(
+  foundation: Foundation,
+  { filters, limits, protocols }: Delivery,
+  { admission, grace, retentionBytes }: RetentionParts,
+  { delays, fences, names, operations, queueReads, resets }: OperationParts,
+): Protocols {
+  const expiry: ExpiryInputs = {
+    timeWithLeader: () => foundation.time.timeWithLeader(),
+    canWrite: () => !foundation.groupSpace.isReserveExhausted,
+  }
+  const { repeats, deduplicator, leases } = wireLeased(foundation, expiry)
+  addHolderJobs(foundation, expiry, grace)
+  const mqtt = wireMqtt(foundation, { admission, repeats })
+  const amqp = wireAmqp(foundation, { admission, deduplicator, limits, names, repeats, retentionBytes })
+  const classic = wireClassic(foundation, expiry, {
+    admission,
+    delays,
+    fences,
+    filters,
+    leases,
+    names,
+    operations,
+    protocols,
+    queueReads,
+    repeats,
+    resets,
+  })
+  return { repeats, deduplicator, leases, ...mqtt, ...amqp, ...classic }
+}
+
+function wireLeased({ context, jobs, log }: Foundation, { timeWithLeader, canWrite }: ExpiryInputs): Leased {
+  const repeats = new DroppedRepeats(log)
   const deduplicator = new Deduplicator({ ...context, timeWithLeader, repeats })
   jobs.add('leader', windowExpiryJob({ ...context, timeWithLeader, canWrite }))
   const leases = jobs.add('leader', new Leases({ ...context, timeWithLeader, canWrite }))
+  return { repeats, deduplicator, leases }
+}
 
+/** Adds the maintenance of MQTT and AMQP state, and the job that wakes both when it revokes the lease of an exited member. */
+function addHolderJobs(
+  { context, jobs, options }: Foundation,
+  { timeWithLeader, canWrite }: ExpiryInputs,
+  grace: RetentionParts['grace'],
+): void {
   const expiryTime = (): Millis => grace.expiryTime()
   const mqttJob = jobs.add('leader', mqttMaintenanceJob({ ...context, timeWithLeader, expiryTime, canWrite }))
   const amqpJob = jobs.add('leader', amqpMaintenanceJob({ ...context, timeWithLeader }))
@@ -67,20 +106,24 @@ export function wireProtocols(earlier: Earlier): Protocols {
     'leader',
     exitedHoldersJob({ ...context, exitedMembers: () => options.host.exitedMembers(), revoked }),
   )
-
-  const parts = { ...earlier, repeats, deduplicator, leases, timeWithLeader, canWrite }
-  return { repeats, deduplicator, leases, ...wireMqtt(parts), ...wireAmqp(parts), ...wireClassic(parts) }
 }
 
-function wireMqtt(parts: Shared): Pick<Protocols, 'mqtt' | 'mqttChanges'> {
-  const { context, admission, time } = parts
-  const journal = new ChangeJournal(context.view.appliedIndex, parts.clientClock)
+interface MqttInputs {
+  readonly admission: RetentionParts['admission']
+  readonly repeats: DroppedRepeats
+}
+
+function wireMqtt(
+  { brokerGroups, clientClock, context, options, settings, time }: Foundation,
+  { admission, repeats }: MqttInputs,
+): Pick<Protocols, 'mqtt' | 'mqttChanges'> {
+  const journal = new ChangeJournal(context.view.appliedIndex, clientClock)
   const leader = new MqttLeader({
     ...context,
-    directory: parts.brokerGroups,
+    directory: brokerGroups,
     admission,
-    memory: parts.options.memory,
-    repeats: parts.repeats,
+    memory: options.memory,
+    repeats,
     storeTime: () => time.storeTime(),
   })
   return {
@@ -92,30 +135,41 @@ function wireMqtt(parts: Shared): Pick<Protocols, 'mqtt' | 'mqttChanges'> {
           ? admission.pace('mqttPublish', answer)
           : answer
       },
-      ...mqttReads({ ...context, settings: parts.settings, journal }),
+      ...mqttReads({ ...context, settings, journal }),
     },
   }
 }
 
-function wireAmqp(parts: Shared): Pick<Protocols, 'amqp' | 'amqpChanges' | 'amqpLeader'> {
-  const { options, context, matcher, traffic, admission, time } = parts
-  const journal = new ChangeJournal(context.view.appliedIndex, parts.clientClock)
+interface AmqpInputs {
+  readonly admission: RetentionParts['admission']
+  readonly deduplicator: Deduplicator
+  readonly limits: Delivery['limits']
+  readonly names: OperationParts['names']
+  readonly repeats: DroppedRepeats
+  readonly retentionBytes: () => number
+}
+
+function wireAmqp(
+  { brokerGroups, clientClock, context, matcher, options, settings, time, traffic }: Foundation,
+  { admission, deduplicator, limits, names, repeats, retentionBytes }: AmqpInputs,
+): Pick<Protocols, 'amqp' | 'amqpChanges' | 'amqpLeader'> {
+  const journal = new ChangeJournal(context.view.appliedIndex, clientClock)
   const may: May = (client, action, topic) => options.host.mayUseTopic(client, action, topic)
   const leader = new AmqpLeader({
     ...context,
     matcher,
     traffic,
-    limits: parts.limits,
-    names: parts.names,
-    settings: parts.settings,
-    directory: parts.brokerGroups,
-    deduplicator: parts.deduplicator,
-    repeats: parts.repeats,
+    limits,
+    names,
+    settings,
+    directory: brokerGroups,
+    deduplicator,
+    repeats,
     admission,
     memory: options.memory,
     may,
     creationRefusal: (client, creation) => options.host.creationRefusal?.(client, creation),
-    retentionBytes: parts.retentionBytes,
+    retentionBytes,
     storeTime: () => time.storeTime(),
   })
   return {
@@ -129,13 +183,30 @@ function wireAmqp(parts: Shared): Pick<Protocols, 'amqp' | 'amqpChanges' | 'amqp
         )
         return hasMessages ? admission.pace('amqpSend', answer) : answer
       },
-      ...amqpReads({ ...context, settings: parts.settings, matcher, may, traffic, journal }),
+      ...amqpReads({ ...context, settings, matcher, may, traffic, journal }),
     },
   }
 }
 
-function wireClassic(parts: Shared): Pick<Protocols, 'classic' | 'writePermission'> {
-  const { options, context, jobs, settings, timeWithLeader, canWrite } = parts
+interface ClassicInputs {
+  readonly admission: RetentionParts['admission']
+  readonly delays: OperationParts['delays']
+  readonly fences: OperationParts['fences']
+  readonly filters: Delivery['filters']
+  readonly leases: Leases
+  readonly names: OperationParts['names']
+  readonly operations: OperationParts['operations']
+  readonly protocols: Delivery['protocols']
+  readonly queueReads: OperationParts['queueReads']
+  readonly repeats: DroppedRepeats
+  readonly resets: OperationParts['resets']
+}
+
+function wireClassic(
+  { context, groupSpace, jobs, options, settings }: Foundation,
+  { timeWithLeader, canWrite }: ExpiryInputs,
+  inputs: ClassicInputs,
+): Pick<Protocols, 'classic' | 'writePermission'> {
   const writePermission = new WritePermission({ ...context, settings, timeWithLeader })
   jobs.add(
     'leader',
@@ -143,20 +214,20 @@ function wireClassic(parts: Shared): Pick<Protocols, 'classic' | 'writePermissio
   )
   const classic = new ClassicBroker({
     ...context,
-    repeats: parts.repeats,
-    resets: parts.resets,
-    leases: parts.leases,
-    filters: parts.filters,
+    repeats: inputs.repeats,
+    resets: inputs.resets,
+    leases: inputs.leases,
+    filters: inputs.filters,
     writePermission,
     timeWithLeader,
-    fences: parts.fences,
-    names: parts.names,
-    protocols: parts.protocols,
-    operations: parts.operations,
-    reads: parts.queueReads,
-    delays: parts.delays,
-    admission: parts.admission,
-    space: parts.groupSpace,
+    fences: inputs.fences,
+    names: inputs.names,
+    protocols: inputs.protocols,
+    operations: inputs.operations,
+    reads: inputs.queueReads,
+    delays: inputs.delays,
+    admission: inputs.admission,
+    space: groupSpace,
   })
   return { writePermission, classic: jobs.add('leader', classic) }
 }
