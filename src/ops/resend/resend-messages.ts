@@ -106,7 +106,7 @@ export class MessageResend {
     const originals = lines.filter(
       ({ relayed, owedTo = [] }) =>
         relayed !== true &&
-        owedTo.some(({ otherGroups }) => otherGroups && !this.#cluster.continues(otherGroups)),
+        owedTo.some(({ otherGroups }) => otherGroups && !this.#cluster.hasClusterIds(otherGroups)),
     )
     const isResent = await this.#cluster.wereResent(
       name,

@@ -70,7 +70,7 @@ export class RunningCluster implements ComparedCluster {
   }
 
   /** Whether none of the broker groups that had these cluster ids was restored, recovered, failed over or removed. */
-  continues(clusterIds: readonly string[]): boolean {
+  hasClusterIds(clusterIds: readonly string[]): boolean {
     return clusterIds.every((id) => this.link.groups.some(({ clusterId }) => clusterId === id))
   }
 
