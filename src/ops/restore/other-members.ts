@@ -1,35 +1,17 @@
 /** Finds the members that a restore would leave as a second cluster, on hosts that it does not touch. */
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
-import { majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
-import type { HostFacts } from '../deploy/observe.ts'
-import { installedConfig } from '../deploy/installed-members.ts'
 import type { Situation } from '../../health/advice/situation.ts'
 import { classifyRefusals } from '../situation/classify-hosts.ts'
 import { unitsOf } from '../situation/places.ts'
-import {
-  allHostsOf,
-  brokerUnitOf,
-  endpointOf,
-  memberConfigPathOf,
-  neighborsOf,
-} from '../deployment/host-set.ts'
+import { allHostsOf, brokerUnitOf, endpointOf } from '../deployment/host-set.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
-import { deploymentIn } from '../record/own-record.ts'
-import type { DeploymentRecord } from '../record/deployment-record.ts'
-import { deployedConfigs } from './former-hosts.ts'
 import type { Target } from './restore-plan.ts'
 import { probe, type Refusal, refusalsIn } from '../probe.ts'
+import { untouchedMajorities, type VoterSources } from './voter-lists.ts'
 
-export interface Sources {
-  readonly directory: string
-  readonly record: DeploymentRecord | undefined
-  /** The hosts that the restore stops. */
-  readonly facts: ReadonlyMap<string, HostFacts>
-  readonly verdicts: readonly GroupVerdict[]
-  /** The hosts that the operator has declared unreachable, and that are not contacted over ssh. */
-  readonly absent: readonly string[]
+export interface Sources extends VoterSources {
   /** Asks the group's client port on hosts to which `verdicts` may not have led. */
   checkAt(hosts: readonly string[]): Promise<readonly GroupVerdict[]>
 }
@@ -44,15 +26,7 @@ export async function observeOtherMembers(
   agent: HostAgent,
 ): Promise<{ readonly situation: Situation; readonly silent: readonly string[] }> {
   const { set, group } = target
-  const lists = voterLists(target, sources)
-  const others = [
-    ...new Set(
-      [...lists, ...(await furtherLists(target, lists.flat(), sources, agent))].flatMap((voters) => {
-        const untouched = voters.filter((host) => !sources.facts.has(host))
-        return untouched.length >= majorityOf(voters.length) ? untouched : []
-      }),
-    ),
-  ]
+  const others = await untouchedMajorities(target, sources, agent)
   if (others.length === 0) return { situation: {}, silent: [] }
   const verdicts = [...sources.verdicts, ...(await sources.checkAt(others))]
   // During a change of addresses, a member on a touched host is still listed at its former address.
@@ -107,42 +81,4 @@ export async function observeOtherMembers(
     },
     silent: [],
   }
-}
-
-/** The lists on the untouched ones of `hosts`. After an interrupted replacement, only these name the voters. */
-async function furtherLists(
-  { set, group }: Target,
-  hosts: readonly string[],
-  { facts, absent }: Sources,
-  agent: HostAgent,
-): Promise<string[][]> {
-  const listOn = async (host: string): Promise<string[]> => {
-    const result = await probe(host, () => agent.observe(set, host))
-    const files = result.type === 'answers' ? result.answer.files : undefined
-    const config = installedConfig(files?.get(memberConfigPathOf(set, group.name)))
-    return config?.group === group.name ? config.members.map(({ client }) => hostOf(client)) : []
-  }
-  const untouched = [...new Set(hosts)].filter((host) => !facts.has(host) && !absent.includes(host))
-  return Promise.all(untouched.map(listOn))
-}
-
-/** Every list of voters' hosts that the running members, the record or a configuration has. */
-function voterLists(
-  { set, group }: Target,
-  { directory, record, facts, verdicts }: Sources,
-): (readonly string[])[] {
-  const live = verdicts
-    .filter((verdict) => verdict.group === group.name)
-    .map(({ members }) => quorumOf(members).voters.map(({ endpoint }) => hostOf(endpoint)))
-  const recorded = (record === undefined ? [] : deploymentIn(record).sets)
-    .filter(({ groups }) => groups.some(({ name }) => name === group.name))
-    .flatMap((old) => old.hosts.map((host) => neighborsOf(old, host)))
-  const installed = [...facts.values()].flatMap(
-    ({ files }) => installedConfig(files.get(memberConfigPathOf(set, group.name))) ?? [],
-  )
-  // The groups of a set share their hosts, and an older copy of the directory may know only some of the groups.
-  const configured = [...installed, ...deployedConfigs(directory)]
-    .filter((config) => set.groups.some(({ name }) => name === config.group))
-    .map(({ members }) => members.map(({ client }) => hostOf(client)))
-  return [...live, ...recorded, record?.unfinished.formerVoters?.[group.name] ?? [], ...configured]
 }
