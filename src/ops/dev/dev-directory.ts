@@ -81,17 +81,22 @@ export class DevDirectory {
     rmSync(join(this.path, DEV_FILE))
   }
 
-  /** Writes the note and the configuration of each process. Returns the id of the cluster. */
+  /**
+   * Writes the note and the configuration file of each process, and returns the processes that `plan` has listed. `plan` gets
+   * the cluster id with which to found the new broker groups (`undefined` if none is new), and the number of founded groups.
+   * Call `load` first: without a loaded note, the cluster gets a new id.
+   */
   prepare(
     shape: DevShape,
-    processes: (bootstrap: string | undefined, founded: number) => readonly DevProcess[],
+    plan: (bootstrap: string | undefined, foundedCount: number) => readonly DevProcess[],
   ): readonly DevProcess[] {
     const note = this.#note ?? { clusterId: `dev-${randomUUID()}`, nodes: shape.nodes, founded: false }
     this.#write({ ...note, ...(shape.groups === undefined ? {} : { groups: shape.groups }) }, shape)
-    const founded = foundedGroups(note)
-    const planned = processes(founded < (shape.groups ?? 1) ? note.clusterId : undefined, founded)
-    for (const one of planned) writeFileSync(this.configFile(one), stringify(one.config))
-    return planned
+    const foundedCount = foundedGroups(note)
+    const hasNewGroup = foundedCount < (shape.groups ?? 1)
+    const processes = plan(hasNewGroup ? note.clusterId : undefined, foundedCount)
+    for (const one of processes) writeFileSync(this.configFile(one), stringify(one.config))
+    return processes
   }
 
   /** Records that all members have their directories, and with `--auth` the first user. */
