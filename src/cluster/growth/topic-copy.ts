@@ -23,6 +23,16 @@ import {
 import { mergeReaders } from './steps.ts'
 
 /**
+ * How far a group has come in getting its copy of a topic. The step `addTopic` (`leader-steps.ts`) creates the copy read-only,
+ * subscribes the topic's readers, and then gives the copy the template's permission. The step can be repeated.
+ *
+ * - `absent`: the group has no topic of this name.
+ * - `unfinished`: the step was interrupted after it had created the copy.
+ * - `finished`: the copy needs no further step.
+ */
+type CopyProgress = 'absent' | 'unfinished' | 'finished'
+
+/**
  * Copies topics and forwards during one cluster-wide command. Its methods report what they did, or with `dryRun` what they
  * would do.
  */
@@ -30,7 +40,7 @@ export class TopicCopier {
   readonly #access: ClusterAccess
   readonly #survey: Survey
   readonly #dryRun: boolean
-  /** The topics that this copier has created, by group. */
+  /** By group, the topics that this copier has created. The survey predates them. */
   readonly #created = new Map<string, Set<string>>()
   #readers: Map<string, Set<string>> | undefined
 
@@ -41,15 +51,16 @@ export class TopicCopier {
   }
 
   /**
-   * Creates the topic in the targets that lack it. The placement is stored before the topic exists elsewhere, because without
-   * one the first group by name has the keys.
+   * Creates or finishes the topic's copy in each target. The placement is stored before the topic exists elsewhere, because
+   * without one the first group by name has the keys.
    */
   async copyTopic(source: ClusterTopic, targets: readonly string[]): Promise<string[]> {
     const topic = templateOf(source)
     const { name } = topic
-    const groups = targets.filter(
-      (group) => isMissing(source.copies.get(group), topic) && this.#created.get(group)?.has(name) !== true,
-    )
+    const groups = targets.filter((group) => {
+      const isCreated = this.#created.get(group)?.has(name) === true
+      return !isCreated && progressOf(source.copies.get(group), topic) !== 'finished'
+    })
     if (groups.length === 0) return []
     for (const group of groups)
       this.#created.set(group, (this.#created.get(group) ?? new Set<string>()).add(name))
@@ -173,16 +184,18 @@ export function templateOf(topic: ClusterTopic): TopicInventory {
 }
 
 /**
- * Whether a copy is absent or unfinished. A new copy is read-only until its readers have subscribed, so an unused read-only
- * copy counts as unfinished.
+ * No group records its progress, so this function derives the progress from the copy. Rule: a read-only copy is unfinished
+ * unless something else explains its permission.
  */
-function isMissing(copy: TopicInventory | undefined, template: TopicInventory): boolean {
-  return (
-    copy === undefined ||
-    (copy.permission === PERMISSION_READ &&
-      template.permission !== PERMISSION_READ &&
-      !copy.used &&
-      copy.holdsMessages !== true &&
-      copy.isStatic !== true)
-  )
+function progressOf(copy: TopicInventory | undefined, template: TopicInventory): CopyProgress {
+  if (copy === undefined) return 'absent'
+  // `addTopic` lifts the read-only permission last.
+  if (copy.permission !== PERMISSION_READ) return 'finished'
+  // The copies of a read-only topic stay read-only.
+  if (template.permission === PERMISSION_READ) return 'finished'
+  // A copy that has accepted a message was writable once, so it was made read-only later.
+  if (copy.used || copy.holdsMessages === true) return 'finished'
+  // `addTopic` never creates a static topic.
+  if (copy.isStatic === true) return 'finished'
+  return 'unfinished'
 }
