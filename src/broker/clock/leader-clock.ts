@@ -1,6 +1,6 @@
 /**
  * Log time on the leader: keeps the `LogClock` in step with the clocks of the majority, and keeps delayed messages from
- * coming early while it is not (docs/decisions/time.md).
+ * coming early while it is not (docs/decisions/state-machine.md#log-time).
  */
 import { millis, type Millis } from '../../base/brand.ts'
 import type { BrokerContext } from '../context.ts'

@@ -1,6 +1,6 @@
 /**
  * The leader's registry of the filters that running consumers use. A planner or a pull skips a message only if none of the
- * filters of its group and topic matches it (docs/decisions/running-filters.md).
+ * filters of its group and topic matches it (docs/decisions/consuming.md#several-filters-in-one-group).
  *
  * A filter starts with a consumer's call or heartbeat. It ends in `#settle`, and nowhere else.
  */

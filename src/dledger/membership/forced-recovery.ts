@@ -1,6 +1,6 @@
 /**
  * Recovers from a permanently lost majority, on a stopped survivor. It becomes the only voter of a successor cluster
- * and commits its whole log at its next start (docs/decisions/membership.md). Each step is durable before the next:
+ * and commits its whole log at its next start (docs/decisions/replication.md). Each step is durable before the next:
  *
  * 1. The identity gets the successor's cluster id. From here on no old member exchanges an entry or a vote with it.
  * 2. The term advances.

@@ -1,5 +1,5 @@
 /**
- * Keeps members with emptied data directories from founding a second, empty group (docs/decisions/membership.md). A founder
+ * Keeps members with emptied data directories from founding a second, empty group (docs/decisions/replication.md). A founder
  * with an empty log cannot distinguish a new group from one whose data it has lost; only a peer that remembers it can.
  *
  * - It ignores Raft messages until every other founder has accepted its directory. It waits FOUNDING_WAIT_MS for an

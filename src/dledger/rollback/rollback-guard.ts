@@ -1,6 +1,6 @@
 /**
  * Exchanges testimonies with the peers, and puts this member in doubt when a peer or the hypervisor shows that its data
- * directory was rolled back. Keeps a member whose history has diverged out of the group (docs/decisions/rollbacks.md).
+ * directory was rolled back. Keeps a member whose history has diverged out of the group (docs/decisions/corruption.md#rollbacks).
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import { type LogIndex, type NodeId, term, type Term } from '../../base/brand.ts'
@@ -157,7 +157,10 @@ export class RollbackGuard {
     )
     const { notice } = this.#file.content
     if (notice === undefined || clock.wall() - notice.atMs > ROLLBACK_NOTICE_MS) return warnings
-    return [...warnings, { code: 'rolled-back', text: `${notice.text} (docs/operating/vm-snapshots.md)` }]
+    return [
+      ...warnings,
+      { code: 'rolled-back', text: `${notice.text} (docs/operating/disks.md#vm-snapshots)` },
+    ]
   }
 
   connectionChanged({ type, channel, direction, peer }: ConnectionEvent): void {
@@ -368,5 +371,5 @@ export class RollbackGuard {
 }
 
 function conflictText(peer: NodeId): string {
-  return `DATA LOSS: its history conflicts with that of member ${peer}, so it ignores that member. Delete no data, and start all voters: the history of the majority goes on (docs/operating/vm-snapshots.md#diverged-histories)`
+  return `DATA LOSS: its history conflicts with that of member ${peer}, so it ignores that member. Delete no data, and start all voters: the history of the majority goes on (docs/operating/disks.md#diverged-histories)`
 }

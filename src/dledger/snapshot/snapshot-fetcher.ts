@@ -65,7 +65,7 @@ export async function openOrFetchSnapshot<Opened>(
       if (given.conflict !== undefined)
         throw new BrokerError(
           'DATA_DAMAGED',
-          `${error.message} ${divergedText(given.conflict)} (docs/operating/vm-snapshots.md).`,
+          `${error.message} ${divergedText(given.conflict)} (docs/operating/disks.md#vm-snapshots).`,
         )
       await withOwnPrefix(given, shapeOf(given.log), (source) => takeSnapshot({ ...given, source }, error))
     }

@@ -1,6 +1,6 @@
 /**
  * The one table that admits the operator's commands and advises instead. The first row that matches a situation and refuses
- * the command decides. Rule: an option leads to a later row, or to none (docs/decisions/advice.md). Pure.
+ * the command decides. Rule: an option leads to a later row, or to none (docs/decisions/sites.md#refusals-and-advice). Pure.
  *
  * The cost is that a new refusal needs a value, a classifier in ops/situation and a row in the right place, instead of
  * one `throw`. A wrong input, such as a bad certificate, is wrong in every state and needs no row. `member recover`

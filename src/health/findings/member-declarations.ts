@@ -186,7 +186,7 @@ export const MEMBER_DECLARATIONS = {
 }
 
 function divergedAdvice(member: Change, cli: string): string {
-  const page = 'docs/operating/vm-snapshots.md#diverged-histories'
+  const page = 'docs/operating/disks.md#diverged-histories'
   if (!member.hasQuorum)
     return `do not delete the data of ${who(member)}. Restore the quorum without it, and then send its messages again (${page})`
   return `do not delete the data of ${who(member)}. Stop it, and send the lost messages again from its host (${page}): "${cli} data set-aside -c CONFIG", "${cli} data export COPY --output lost.jsonl", "${cli} produce --resend lost.jsonl --create" (the last two with --endpoints and your credentials). Then ${replaceAdvice(member, cli)}`

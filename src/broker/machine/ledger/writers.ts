@@ -1,6 +1,6 @@
 /**
  * The queues of candidates for the writers of ledgers, their leases and their tokens
- * (docs/decisions/ledger-writers.md).
+ * (docs/decisions/log.md#ledger-writers).
  *
  * The deadlines are in the queue's row and not in the table of leases, so that one step ends a lease and elects the
  * next writer. An election stays closed after a writer is deposed, because that writer may not learn of it before its

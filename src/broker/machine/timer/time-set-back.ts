@@ -1,5 +1,5 @@
 /**
- * Sets log time back when the clocks of a majority were set back (docs/decisions/time.md). Claims
+ * Sets log time back when the clocks of a majority were set back (docs/decisions/state-machine.md#log-time). Claims
  * and deduplication windows are not affected, because `timeWithLeader` does not move. The timestamps of messages are unchanged.
  */
 import { assert } from '../../../base/assert.ts'

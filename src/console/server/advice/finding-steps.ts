@@ -181,7 +181,7 @@ function problemSteps(finding: FindingOf<'member-problem'>): Step[] {
         'data export COPY --output lost.jsonl',
         'produce --resend lost.jsonl --create',
       ),
-      page: 'docs/operating/vm-snapshots.md#diverged-histories',
+      page: 'docs/operating/disks.md#diverged-histories',
     },
     replacement(
       finding,
