@@ -12,14 +12,14 @@ import type { RetainedBudgetState } from '../../broker/api/lifecycle.ts'
 import type { MachineCounts, MachineView } from '../../broker/api/state.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import {
-  amqpHolder,
-  type FindHolder,
-  groupHolder,
-  mqttHolder,
-  retainedHolder,
-  subscriptionHolder,
-  topicHolder,
-} from './largest-holders.ts'
+  type FindLargestOwner,
+  groupWithMostSubscriptions,
+  largestAmqpOwner,
+  largestGroup,
+  largestMqttOwner,
+  largestRetainedOwner,
+  largestTopic,
+} from './largest-owners.ts'
 import type { WaitingReceives } from '../../rpc/limits/waiting-receives.ts'
 
 const LOG_CHECK_MS = 10_000
@@ -166,28 +166,28 @@ const COUNT_LIMITS: Readonly<Record<keyof Counts, CountLimit>> = {
   ],
 }
 
-const HOLDERS: Readonly<Partial<Record<keyof Counts, FindHolder>>> = {
-  subscriptions: subscriptionHolder,
-  timers: topicHolder((view, id) => view.timersByTopic.get(id)),
-  transactions: topicHolder((view, id) => view.transactionsByTopic.get(id)),
-  transactionBytes: topicHolder((view, id) => view.transactionBytesByTopic.get(id)),
-  retainedPercent: retainedHolder,
-  parked: groupHolder('parked'),
-  liteTopics: topicHolder((view, id) => [...view.liteTopics(id)].length),
-  litePositions: groupHolder('litePositions'),
-  liteSubscriptions: groupHolder('liteSubscriptions'),
-  mqttSessions: mqttHolder('sessions'),
-  mqttFilters: mqttHolder('filters'),
-  mqttSubscriptions: mqttHolder('subscriptions'),
-  mqttShapes: mqttHolder('shapes'),
-  mqttRetained: mqttHolder('retained'),
-  mqttReceipts: mqttHolder('receipts'),
-  mqttMemoryPercent: mqttHolder('memoryBytes'),
-  amqpConnections: amqpHolder('connections'),
-  amqpLinks: amqpHolder('links'),
-  amqpSubscriptions: amqpHolder('subscriptions'),
-  amqpTemporaries: amqpHolder('temporaries'),
-  amqpMemoryPercent: amqpHolder('memoryBytes'),
+const LARGEST_OWNERS: Readonly<Partial<Record<keyof Counts, FindLargestOwner>>> = {
+  subscriptions: groupWithMostSubscriptions,
+  timers: largestTopic((view, id) => view.timersByTopic.get(id)),
+  transactions: largestTopic((view, id) => view.transactionsByTopic.get(id)),
+  transactionBytes: largestTopic((view, id) => view.transactionBytesByTopic.get(id)),
+  retainedPercent: largestRetainedOwner,
+  parked: largestGroup('parked'),
+  liteTopics: largestTopic((view, id) => [...view.liteTopics(id)].length),
+  litePositions: largestGroup('litePositions'),
+  liteSubscriptions: largestGroup('liteSubscriptions'),
+  mqttSessions: largestMqttOwner('sessions'),
+  mqttFilters: largestMqttOwner('filters'),
+  mqttSubscriptions: largestMqttOwner('subscriptions'),
+  mqttShapes: largestMqttOwner('shapes'),
+  mqttRetained: largestMqttOwner('retained'),
+  mqttReceipts: largestMqttOwner('receipts'),
+  mqttMemoryPercent: largestMqttOwner('memoryBytes'),
+  amqpConnections: largestAmqpOwner('connections'),
+  amqpLinks: largestAmqpOwner('links'),
+  amqpSubscriptions: largestAmqpOwner('subscriptions'),
+  amqpTemporaries: largestAmqpOwner('temporaries'),
+  amqpMemoryPercent: largestAmqpOwner('memoryBytes'),
 }
 
 export interface CountLimitsOptions {
@@ -208,7 +208,7 @@ interface Usage {
   readonly max: number
   /** `undefined` while there is room. */
   readonly warning: string | undefined
-  readonly findHolder: FindHolder | undefined
+  readonly findLargestOwner: FindLargestOwner | undefined
 }
 
 export class CountLimits {
@@ -241,10 +241,10 @@ export class CountLimits {
 
   /** Only the leader warns of the replicated counts, so that `status` lists each once. */
   warnings(isLeading = true): string[] {
-    return (isLeading ? this.#usages() : this.#memberUsages()).flatMap(({ warning, findHolder }) => {
+    return (isLeading ? this.#usages() : this.#memberUsages()).flatMap(({ warning, findLargestOwner }) => {
       if (warning === undefined) return []
-      const holder = findHolder?.(this.#options.view, this.#options.room?.kept.byTopic) ?? ''
-      return holder === '' ? warning : `${warning}; the largest holder is ${holder}`
+      const owner = findLargestOwner?.(this.#options.view, this.#options.room?.kept.byTopic) ?? ''
+      return owner === '' ? warning : `${warning}; the largest holder is ${owner}`
     })
   }
 
@@ -274,8 +274,8 @@ export class CountLimits {
       used >= 100 * limits.LIMIT_WARNING_SHARE
         ? `waiting receives use ${used} percent of their memory on this member: start fewer at once, raise the memory limit, or add a broker group`
         : undefined
-    const findHolder = (): string => ownerText(waiting.largestHolder)
-    return [{ resource: 'waiting_receives_percent', used, max: 100, warning, findHolder }]
+    const findLargestOwner = (): string => ownerText(waiting.largestHolder)
+    return [{ resource: 'waiting_receives_percent', used, max: 100, warning, findLargestOwner }]
   }
 
   #groupUsages(): Usage[] {
@@ -297,7 +297,7 @@ export class CountLimits {
       const warning = isNear
         ? `the broker group uses ${used} of at most ${max} ${noun}: ${remedy}`
         : undefined
-      return { resource, used, max, warning, findHolder: HOLDERS[key as keyof Counts] }
+      return { resource, used, max, warning, findLargestOwner: LARGEST_OWNERS[key as keyof Counts] }
     })
   }
 }

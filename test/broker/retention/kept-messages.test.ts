@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { retainedHolder } from '../../../src/health/status/largest-holders.ts'
+import { largestRetainedOwner } from '../../../src/health/status/largest-owners.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { HOUR_MS } from '../../../src/base/units.ts'
 import { storeInParts, storeMessages } from '../../../src/messaging/classic/message/store-message.ts'
@@ -78,7 +78,7 @@ test.each(['consuming', 'a purge'])(
     await expect(sim.send('t', [large()])).rejects.toMatchObject({ code: 'LIMIT_REACHED' })
     await turnOver(sim)
     await expect(sim.send('t', [large()])).rejects.toThrow(/topic t keeps \d+ bytes/)
-    expect(retainedHolder(world.machine, sim.broker.room.kept.byTopic)).toBe('topic "t"')
+    expect(largestRetainedOwner(world.machine, sim.broker.room.kept.byTopic)).toBe('topic "t"')
     if (remedy === 'consuming') expect(await world.consume()).toHaveLength(3)
     else await sim.finish(sim.broker.retention.purge.run('t'))
     await world.retain()

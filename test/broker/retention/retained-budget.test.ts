@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { retainedHolder } from '../../../src/health/status/largest-holders.ts'
+import { largestRetainedOwner } from '../../../src/health/status/largest-owners.ts'
 import { OWNER_HELD_PER_FREE } from '../../../src/base/access/fair-share.ts'
 import { OPEN_TRANSACTION_BYTES_MAX, OPEN_TRANSACTIONS_MAX, TIMERS_MAX } from '../../../src/base/limits.ts'
 import { parseTransactionId } from '../../../src/broker/machine/index.ts'
@@ -60,7 +60,7 @@ test('a topic that delays all it can leaves room for another', async () => {
       delayed(topic, body.repeat(10), sim.broker.now() + 3_600_000)
   expect((await sendAll(sim, to('greedy'))).refusal).toMatchObject({ code: 'LIMIT_REACHED' })
   expect((await sendAll(sim, to('other'))).stored.length).toBeGreaterThan(3)
-  expect(retainedHolder(sim.broker.machine)).toBe('topic "greedy"')
+  expect(largestRetainedOwner(sim.broker.machine)).toBe('topic "greedy"')
 })
 
 test.each([
