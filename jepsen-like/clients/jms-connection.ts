@@ -14,7 +14,7 @@ import { FRAME_BYTES_MAX } from '../../src/base/amqp/amqp-limits.ts'
 import { DESCRIPTOR } from '../../src/base/amqp/descriptors.ts'
 import { AmqpReader } from '../../src/base/amqp/reader.ts'
 import { AmqpWriter } from '../../src/base/amqp/writer.ts'
-import { addressOf } from '../../src/routing/peer-link.ts'
+import { addressOf } from '../../src/config/address-of.ts'
 
 /** A member that sends nothing for this long is left. Answers have no timeout, so that a missing one shows as a stall. */
 const SILENT_MS_MAX = 4_000

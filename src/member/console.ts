@@ -5,7 +5,7 @@ import type { BrokerConfig } from '../config/config.ts'
 import { type ConsoleEntry, consoleEntry } from '../console/server/entry.ts'
 import type { ConsoleOptions } from '../console/server/options.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
-import { addressOf } from '../routing/peer-link.ts'
+import { addressOf } from '../config/address-of.ts'
 import type { AccessSetup } from './access.ts'
 import type { MemberTls } from './own-certificate.ts'
 

@@ -1,7 +1,7 @@
 /** The addresses that the listeners of a member bind to. */
 import { type BindOptions, bindHost } from '../rpc/bind-address.ts'
 import { AMQP_LISTEN_KEYS, type BrokerConfig, MQTT_LISTEN_KEYS } from '../config/config.ts'
-import { addressOf } from '../routing/peer-link.ts'
+import { addressOf } from '../config/address-of.ts'
 
 type Dependencies = Pick<BindOptions, 'clock' | 'logger'>
 

@@ -1,13 +1,14 @@
 /**
- * This member's connections to its peers. The link normally starts after recovery, or earlier if the log must be
- * repaired from the peers or the member list confirmed by them. Until the member is attached, Raft messages are
- * dropped, so that it neither votes nor acknowledges, and only log repair, clock and membership calls are served.
+ * This member's connections to its peers: their life cycle (`LinkState`), and the dispatch of incoming traffic in each state.
+ * `peer-roster.ts` decides which peers to dial, `peer-testimonies.ts` keeps their testimonies, and `peer-repair.ts` fetches data
+ * from them.
  */
 import { randomInt, randomUUID } from 'node:crypto'
-import { assert, rethrowInvariant } from '../base/assert.ts'
+import { assert } from '../base/assert.ts'
 import { type LogIndex, nodeId, type NodeId } from '../base/brand.ts'
-import { type BrokerConfig, splitEndpoint } from '../config/config.ts'
-import { BrokerError, messageOf } from '../base/errors.ts'
+import { addressOf } from '../config/address-of.ts'
+import type { BrokerConfig } from '../config/config.ts'
+import { BrokerError } from '../base/errors.ts'
 import { REPAIR_BYTES_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { FailStopBoundary } from '../dledger/fail-stop-boundary.ts'
@@ -25,23 +26,16 @@ import {
   PeerTransport,
 } from '../dledger/peers/index.ts'
 import type { GroupIdentity, PeerTransportOptions } from '../dledger/peers/api.ts'
-import type { ConfigurationAt } from '../raft/types.ts'
 import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { type CallHost, Calls } from './calls/calls.ts'
-import {
-  CLOCK_CALL,
-  FETCH_LOG_CALL,
-  MEMBERS_CALL,
-  SNAPSHOT_CALL,
-  TESTIMONY_CALL,
-} from './replication-calls.ts'
-import { OverriddenAddresses } from '../dledger/membership/overridden-addresses.ts'
+import { CLOCK_CALL, FETCH_LOG_CALL, MEMBERS_CALL, TESTIMONY_CALL } from './replication-calls.ts'
 import { PeerAdmission } from '../dledger/membership/peer-admission.ts'
 import type { History } from '../dledger/rollback/history.ts'
 import type { RollbackGuard } from '../dledger/rollback/rollback-guard.ts'
-import { decodeTestimony, NO_TESTIMONY } from '../dledger/rollback/testimony.ts'
-import { WitnessFile } from '../dledger/rollback/witness-file.ts'
+import { repairSource, snapshotLink } from './peer-repair.ts'
+import { PeerRoster } from './peer-roster.ts'
+import { PeerTestimonies } from './peer-testimonies.ts'
 
 /** The running member's handlers for incoming traffic. */
 export interface LinkUser {
@@ -49,28 +43,40 @@ export interface LinkUser {
   onConnection: PeerHandlers['onConnection']
   readonly callHost: CallHost
   /** Reads this member's log for a peer's repair. */
-  readonly fetchLog: Serve
+  readonly fetchLog: FetchLog
   /** The group's format level. */
   readonly groupLevel: () => number
 }
 
-/** The parts that exist once the data directory is open. */
-interface OpenedLink {
+/**
+ * Rule: the state only moves forward, by `open` and then by `attach`.
+ *
+ * - `created`: the identity of the data directory is unknown, so the link cannot greet a peer.
+ * - `recovering`: the member is opening its data. Raft messages are dropped, so that it neither votes nor acknowledges, and only
+ *   log repair, clock and membership calls are served. `missed` has the last connection event of each peer.
+ * - `attached`: `user` gets the incoming traffic.
+ *
+ * Listening is independent of the last two states. The link normally starts once it is attached, but starts during recovery if
+ * the log must be repaired from the peers or the member list confirmed by them.
+ */
+type LinkState =
+  | { readonly type: 'created' }
+  | { readonly type: 'recovering'; readonly parts: LinkParts; readonly missed: Map<NodeId, ConnectionEvent> }
+  | { readonly type: 'attached'; readonly parts: LinkParts; readonly user: LinkUser }
+
+/** The parts that need the identity of the data directory. */
+interface LinkParts {
   readonly identity: IdentityStore
   readonly members: KnownMembers
-  readonly judge: PeerAdmission
+  readonly admission: PeerAdmission
   readonly transport: PeerTransport
   readonly calls: Calls
+  readonly roster: PeerRoster
 }
-
-/** A joining member that does not answer the greeting within this time is considered unreachable. */
-const MEET_MS_MAX = 5_000
-/** Several times the longest redial backoff: a running peer reports its configuration when it has connected. */
-const LEARN_MS_MAX = 5_000
 
 type Network = Pick<PeerTransportOptions, 'seed' | 'sockets'>
 
-type Serve = (first: LogIndex, bytesMax: number) => Promise<FetchedLog>
+type FetchLog = (first: LogIndex, bytesMax: number) => Promise<FetchedLog>
 
 export class PeerLink {
   readonly processId: string = randomUUID()
@@ -85,26 +91,14 @@ export class PeerLink {
   readonly #logger: Logger
   readonly #tls: () => PeerTls | undefined
   readonly #network: Network
-  /** The members as the configuration file lists them. */
-  readonly #file: readonly MemberAddresses[]
-  readonly #overridden: OverriddenAddresses
   readonly #boundary: FailStopBoundary
   readonly #stop = new AbortController()
-  /** The last connection event of each peer before the member was attached. */
-  readonly #missed = new Map<NodeId, ConnectionEvent>()
-  /** The testimony of each peer's last greeting. */
-  readonly #testimonies = new Map<NodeId, Uint8Array | undefined>()
-  #guard: RollbackGuard | undefined
-  #opened: OpenedLink | null = null
-  /** The peers whose Raft messages are accepted. */
-  #reach: ReadonlySet<NodeId> = new Set()
-  /** The joining member that `meet` is introducing. */
-  #candidate: MemberAddresses | null = null
-  /** Why the greeting with the joining member was refused. */
-  #candidateRefusal = ''
-  #user: LinkUser | null = null
+  readonly #testimonies = new PeerTestimonies()
+  #state: LinkState = { type: 'created' }
+  /** The result of the first `start`. */
   #starting: Promise<void> | undefined
-  #serve: Serve | undefined
+  /** Reads the log for a peer's repair until the member is attached. The log store supplies it while it recovers. */
+  #fetchRecoveringLog: FetchLog | undefined
 
   /** `tls` gives the current settings; call `transport.tlsChanged` when they change. `failed` ends the process. */
   constructor(
@@ -121,231 +115,30 @@ export class PeerLink {
     this.#config = config
     this.#clock = clock
     this.#logger = logger
-    this.#file = config.members.map(({ id, peer, client }) => ({ id: nodeId(id), peer, client }))
-    this.#overridden = new OverriddenAddresses(this.#file, logger)
   }
 
   /** Supplies the identity of the data directory. The link can be started afterwards. */
   open(identity: IdentityStore): void {
-    const { members: founders, known, folderId } = identity.identity
-    const members = new KnownMembers(founders, withNewer(this.#file, known ?? []))
-    const own = {
-      folderId,
-      get startCount() {
-        return identity.identity.startCount
-      },
-      processId: this.processId,
-      level: NEWEST_LEVEL,
-    }
-    const judge = new PeerAdmission(identity, own, members, () => this.#user?.groupLevel() ?? 0)
-    const onPendingOverflow = (): void => this.onPendingOverflow()
-    const onMismatch = (other: GroupIdentity): string | undefined => this.onMismatch(other)
-    const parts = { identity, own, onPendingOverflow, onMismatch, tls: this.#tls, network: this.#network }
-    const { group, id } = this.#config
-    const transport = openTransport(this.#config, parts, this.#clock, this.#logger, {
-      judgePeer: async (greeting, origin) => {
-        const verdict = await judge.judge(greeting, origin)
-        if (!verdict.accepted) return verdict
-        const { fromId, testimony } = greeting
-        this.#testimonies.set(fromId, testimony)
-        await this.#guard?.heard(fromId, testimony, true)
-        return verdict
-      },
-      onRefusedAsDuplicate: (peer, processId) => judge.processes.refusedBy(peer, processId),
-      testimonyFor: (peer) => this.#guard?.testimonyFor(peer) ?? NO_TESTIMONY,
-      onRaft: (from, body) => {
-        if (this.#reach.has(from)) this.#user?.onRaft(from, body)
-      },
-      onCall: (from, kind, body, signal) => calls.registry.answer({ group, id: from }, kind, body, signal),
-      holdReply: (kind, reply) => calls.registry.holdReply(kind, reply),
-      onConnection: (event) => this.#connectionChanged(event),
-    })
-    const calls: Calls = new Calls({
-      ownGroup: group,
-      ownId: nodeId(id),
-      transport,
-      boundary: this.#boundary,
-      clock: this.#clock,
-    })
-    calls.serve(CLOCK_CALL, () => this.#clock.wall())
-    calls.serve(MEMBERS_CALL, (told, _signal, from) => this.#told(from.id, told))
-    calls.serve(FETCH_LOG_CALL, ({ first, bytesMax }) => {
-      const serve = this.#user?.fetchLog ?? this.#serve
-      if (serve === undefined) throw new BrokerError('NO_LEADER', 'this member is still recovering its log')
-      return serve(first, Math.min(bytesMax, REPAIR_BYTES_MAX))
-    })
-    this.#opened = { identity, members, judge, transport, calls }
-    this.#follow()
+    assert(this.#state.type === 'created', 'a link is opened once')
+    const parts = this.#createParts(identity)
+    this.#serveCalls(parts)
+    this.#state = { type: 'recovering', parts, missed: new Map() }
+    parts.roster.updateTransport()
   }
 
   /** Passes all testimonies to `guard`, starting with those of earlier greetings. Must resolve before `attach`. */
-  async guardWith(guard: RollbackGuard): Promise<void> {
-    this.#guard = guard
+  guardWith(guard: RollbackGuard): Promise<void> {
     this.calls.serve(TESTIMONY_CALL, (bytes, _signal, from) => guard.heard(nodeId(from.id), bytes, false))
-    for (const [peer, testimony] of this.#testimonies) await guard.heard(peer, testimony, true)
-  }
-
-  /** The connected members that read testimonies. */
-  witnesses(): NodeId[] {
-    return [...this.#reach].filter(
-      (id) => this.#testimonies.get(id) !== undefined && this.transport.connected(id, 'call'),
-    )
-  }
-
-  /** The history in the peer's last greeting: empty if the peer was recovering, and `undefined` for version 0.3.0. */
-  historyOf(peer: NodeId): History | undefined {
-    const bytes = this.#testimonies.get(peer)
-    return bytes && (decodeTestimony(bytes) ?? { termStarts: [] })
-  }
-
-  testify(peer: NodeId, testimony: Uint8Array): Promise<void> {
-    return this.calls.toMember(TESTIMONY_CALL, peer, testimony)
-  }
-
-  /** Whether this process answers at the peer's address. */
-  isReached(peer: NodeId, processId: string): boolean {
-    return this.#parts.judge.processes.isReached(peer, processId)
-  }
-
-  /** The known members of the group. */
-  get members(): KnownMembers {
-    return this.#parts.members
-  }
-
-  /** Applies the membership from the log: updates the connections and persists the members' addresses. */
-  membersChanged(logged: LoggedMembers): void {
-    const { members, identity } = this.#parts
-    members.follow(logged)
-    this.#follow()
-    this.#overridden.check(members.members)
-    if (logged.latest.index === 0) return
-    const known = members.members.map(({ id, peer, client }) => ({ id, peer, client }))
-    identity.rememberMembers(known).catch((error: unknown) => {
-      rethrowInvariant(error)
-      this.#logger.warn({ error: messageOf(error) }, 'could not store the member addresses')
-    })
-  }
-
-  /** Reports that this member has applied all entries up to `index`. */
-  appliedTo(index: LogIndex): void {
-    if (this.#parts.members.appliedTo(index)) this.#follow()
-  }
-
-  /**
-   * Connects to a joining member and resolves with the id of its data directory. Rejects with PEER_REFUSED if it is
-   * unreachable or the greeting is refused. Only one call may be in progress at a time.
-   */
-  async meet(candidate: MemberAddresses): Promise<string> {
-    const { judge, transport } = this.#parts
-    this.#candidate = candidate
-    this.#candidateRefusal = ''
-    this.#follow()
-    try {
-      const end = this.#clock.mono() + MEET_MS_MAX
-      while (!transport.connected(candidate.id, 'call') || judge.folderOf(candidate.id) === undefined) {
-        if (this.#candidateRefusal !== '') throw new BrokerError('PEER_REFUSED', this.#candidateRefusal)
-        if (this.#clock.mono() > end) throw notMet(candidate, transport.tlsFailure(candidate.id))
-        await this.#clock.sleep(50, this.#stop.signal)
-      }
-      return judge.folderOf(candidate.id) ?? ''
-    } catch (error) {
-      this.#forgetCandidate()
-      throw error
-    }
-  }
-
-  /** Whether a peer reports a configuration, while the local log has none. Starts the link. */
-  async learnsOfChange(): Promise<boolean> {
-    await this.start()
-    const end = this.#clock.mono() + LEARN_MS_MAX
-    while (this.members.advertised.index === 0) {
-      if (this.#clock.mono() > end) return false
-      await this.#clock.sleep(50, this.#stop.signal)
-    }
-    return true
-  }
-
-  /** Why member `id` does not answer at the peer address `peer`; `undefined` if it does. */
-  probe(id: NodeId, peer: string): Promise<string | undefined> {
-    return this.#parts.transport.probe({ id, ...addressOf(peer) })
-  }
-
-  /** The data directory id of an admitted member; empty if none was admitted under this id. */
-  folderOf(id: NodeId): string {
-    const { identity, judge } = this.#parts
-    return id === nodeId(this.#config.id) ? identity.identity.folderId : (judge.folderOf(id) ?? '')
-  }
-
-  /** The highest format level that a member's binary supports; `undefined` while it is not connected. */
-  levelOf(id: NodeId): number | undefined {
-    const { judge, transport } = this.#parts
-    return transport.connected(id, 'raft') ? judge.levelOf(id) : undefined
-  }
-
-  #forgetCandidate(): void {
-    this.#candidate = null
-    this.#follow()
-  }
-
-  #connectionChanged(event: ConnectionEvent): void {
-    const isUp = event.type === 'up' && event.channel === 'call' && event.direction === 'out'
-    if (isUp) void this.#tell(event.peer)
-    if (event.type === 'refused' && event.peer === this.#candidate?.id) this.#candidateRefusal = event.reason
-    if (this.#user === null) this.#missed.set(event.peer, event)
-    else this.#user.onConnection(event)
-  }
-
-  /** Sends the known membership to a peer, which may be new or out of date. */
-  async #tell(peer: NodeId): Promise<void> {
-    const { members, calls } = this.#parts
-    try {
-      await calls.toMember(MEMBERS_CALL, peer, members.advertised)
-    } catch (error) {
-      if (!(error instanceof BrokerError)) throw error
-      this.#logger.debug({ peer, error: error.message }, 'could not send the member list to a peer')
-    }
-  }
-
-  #told(peer: number, told: ConfigurationAt): void {
-    if (!this.#parts.members.learn(told)) return
-    this.#logger.info({ peer, index: told.index }, 'members learned from a peer')
-    this.#follow()
-  }
-
-  /** Updates the set of peers that this member dials and accepts messages from. */
-  #follow(): void {
-    const { members, transport } = this.#parts
-    const { reach } = members
-    if (reach.some(({ id }) => id === this.#candidate?.id)) this.#candidate = null
-    this.#reach = new Set(reach.map(({ id }) => id))
-    const dialled = this.#candidate === null ? reach : [...reach, this.#candidate]
-    transport.setMembers(
-      dialled.flatMap(({ id, peer }) => {
-        const address = splitEndpoint(peer)
-        // Without the file's address, a group whose members all moved would have no quorum to record that.
-        const written = this.#file.find((member) => member.id === id)?.peer ?? peer
-        const fallback = written === peer ? undefined : splitEndpoint(written)
-        return address === undefined ? [] : [{ id, ...address, fallback }]
-      }),
-      (id) => members.statusOf(id) === 'newcomer',
-    )
-    this.onMembersChanged()
-  }
-
-  get transport(): PeerTransport {
-    return this.#parts.transport
-  }
-
-  get calls(): Calls {
-    return this.#parts.calls
+    return this.#testimonies.guardWith(guard)
   }
 
   /** Delivers incoming traffic to the member from now on, starting with the last connection event of each peer. */
   attach(user: LinkUser): void {
-    assert(this.#user === null, 'at most one member is attached to a link')
-    this.#user = user
+    const state = this.#state
+    assert(state.type === 'recovering', 'one member is attached to a link, after the link was opened')
+    this.#state = { type: 'attached', parts: state.parts, user }
     this.calls.attach(user.callHost)
-    for (const event of this.#missed.values()) user.onConnection(event)
+    for (const event of state.missed.values()) user.onConnection(event)
   }
 
   /** Listens and dials. Idempotent. Rejects with the system error if it cannot listen. */
@@ -359,79 +152,154 @@ export class PeerLink {
     this.#stop.abort(new BrokerError('CLOSED', 'the member is stopping'))
   }
 
+  /** Allowed in every state. The parts stay readable afterwards. */
   async close(): Promise<void> {
     this.stopRepairs()
-    await this.#opened?.transport.close()
+    if (this.#state.type !== 'created') await this.transport.close()
   }
 
-  get #parts(): OpenedLink {
-    assert(this.#opened !== null, 'the link is opened before use')
-    return this.#opened
+  get transport(): PeerTransport {
+    return this.#parts.transport
+  }
+
+  get calls(): Calls {
+    return this.#parts.calls
+  }
+
+  /** The known members of the group. */
+  get members(): KnownMembers {
+    return this.#parts.members
+  }
+
+  get clusterId(): string {
+    return this.#parts.identity.identity.clusterId
+  }
+
+  /** Applies the membership from the log: updates the connections and persists the members' addresses. */
+  membersChanged(logged: LoggedMembers): void {
+    this.#parts.roster.membersChanged(logged)
+  }
+
+  /** Reports that this member has applied all entries up to `index`. */
+  appliedTo(index: LogIndex): void {
+    this.#parts.roster.appliedTo(index)
+  }
+
+  /**
+   * Connects to a joining member and resolves with the id of its data directory. Rejects with PEER_REFUSED if it is
+   * unreachable or the greeting is refused. Only one call may be in progress at a time.
+   */
+  meet(candidate: MemberAddresses): Promise<string> {
+    return this.#parts.roster.meet(candidate, this.#stop.signal)
+  }
+
+  /** Whether a peer reports a configuration, while the local log has none. Starts the link. */
+  async learnsOfChange(): Promise<boolean> {
+    await this.start()
+    return this.#parts.roster.awaitConfiguration(this.#stop.signal)
+  }
+
+  /** Why member `id` does not answer at the peer address `peer`; `undefined` if it does. */
+  probe(id: NodeId, peer: string): Promise<string | undefined> {
+    return this.transport.probe({ id, ...addressOf(peer) })
+  }
+
+  /** Whether this process answers at the peer's address. */
+  isReached(peer: NodeId, processId: string): boolean {
+    return this.#parts.admission.processes.isReached(peer, processId)
+  }
+
+  /** The data directory id of an admitted member; empty if none was admitted under this id. */
+  folderOf(id: NodeId): string {
+    const { identity, admission } = this.#parts
+    return id === nodeId(this.#config.id) ? identity.identity.folderId : (admission.folderOf(id) ?? '')
+  }
+
+  /** The highest format level that a member's binary supports; `undefined` while it is not connected. */
+  levelOf(id: NodeId): number | undefined {
+    const { admission, transport } = this.#parts
+    return transport.connected(id, 'raft') ? admission.levelOf(id) : undefined
+  }
+
+  /** The connected members that read testimonies. */
+  witnesses(): NodeId[] {
+    if (this.#state.type === 'created') return []
+    const { roster, transport } = this.#state.parts
+    return [...roster.reach].filter((id) => this.#testimonies.isReadBy(id) && transport.connected(id, 'call'))
+  }
+
+  /** As `PeerTestimonies.historyOf`. */
+  historyOf(peer: NodeId): History | undefined {
+    return this.#testimonies.historyOf(peer)
+  }
+
+  testify(peer: NodeId, testimony: Uint8Array): Promise<void> {
+    return this.calls.toMember(TESTIMONY_CALL, peer, testimony)
   }
 
   /** The transport for snapshot transfers. */
   snapshots(): Pick<SnapshotOptions, 'link' | 'source'> {
-    return {
-      link: {
-        call: async (to, request) => {
-          await this.start()
-          return this.calls.toMember(SNAPSHOT_CALL, to, request)
-        },
-      },
-      source: this.repair().source,
-    }
+    return { link: snapshotLink(this), source: repairSource(this, this.#config.id) }
   }
 
   /** Repairs this member's log from its peers, starting the link on demand. */
   repair(): LogRepair {
-    const isStandby = (id: NodeId): boolean => this.#parts.members.hasStandby(id)
-    const distance = (id: NodeId): number => Number(isStandby(id) !== isStandby(nodeId(this.#config.id)))
-    const others = (): NodeId[] => {
-      const ids = this.#parts.members.holders.map(({ id }) => id)
-      return ids.filter((id) => id !== this.#config.id).sort((a, b) => distance(a) - distance(b))
-    }
     return {
-      source: {
-        isStandby,
-        ownHistory: async (disk) =>
-          (await WitnessFile.open(disk, this.#parts.identity.identity.clusterId)).content,
-        historyOf: (peer) => this.historyOf(peer),
-        get peers() {
-          return others()
-        },
-        fetch: async (peer, first, bytesMax, timeoutMs = FETCH_LOG_CALL.timeoutMs) => {
-          await this.start()
-          return this.calls.toMember(FETCH_LOG_CALL, peer, { first, bytesMax }, { timeoutMs })
-        },
-      },
+      source: repairSource(this, this.#config.id),
       signal: this.#stop.signal,
-      recovering: (serve) => {
-        this.#serve = serve
+      recovering: (fetchLog) => {
+        this.#fetchRecoveringLog = fetchLog
       },
     }
   }
-}
 
-interface TransportParts {
-  readonly identity: IdentityStore
-  readonly own: PeerIdentity
-  readonly onPendingOverflow: () => void
-  readonly onMismatch: PeerLink['onMismatch']
-  readonly tls: () => PeerTls | undefined
-  readonly network: Network
-}
+  get #parts(): LinkParts {
+    assert(this.#state.type !== 'created', 'the link is opened before use')
+    return this.#state.parts
+  }
 
-function openTransport(
-  config: BrokerConfig,
-  { identity, own, onPendingOverflow, onMismatch, tls, network }: TransportParts,
-  clock: Clock,
-  logger: Logger,
-  handlers: PeerHandlers,
-): PeerTransport {
-  const { clusterId } = identity.identity
-  const electionMs = config.raft.electionTicksMax * config.raft.tickMs
-  return new PeerTransport(
-    {
+  #createParts(identity: IdentityStore): LinkParts {
+    const [config, clock, logger] = [this.#config, this.#clock, this.#logger]
+    const { members: founders, known, folderId, clusterId } = identity.identity
+    const file = config.members.map(({ id, peer, client }) => ({ id: nodeId(id), peer, client }))
+    const members = new KnownMembers(founders, withNewer(file, known ?? []))
+    const own = {
+      folderId,
+      get startCount() {
+        return identity.identity.startCount
+      },
+      processId: this.processId,
+      level: NEWEST_LEVEL,
+    }
+    const groupLevel = (): number => (this.#state.type === 'attached' ? this.#state.user.groupLevel() : 0)
+    const admission = new PeerAdmission(identity, own, members, groupLevel)
+    const transport = new PeerTransport(this.#transportOptions(clusterId, own), this.#handlers(admission))
+    const calls = new Calls({
+      ownGroup: config.group,
+      ownId: nodeId(config.id),
+      transport,
+      boundary: this.#boundary,
+      clock,
+    })
+    const onChanged = (): void => this.onMembersChanged()
+    const roster = new PeerRoster({
+      file,
+      members,
+      identity,
+      admission,
+      transport,
+      calls,
+      clock,
+      logger,
+      onChanged,
+    })
+    return { identity, members, admission, transport, calls, roster }
+  }
+
+  #transportOptions(clusterId: string, own: PeerIdentity): PeerTransportOptions {
+    const config = this.#config
+    const electionMs = config.raft.electionTicksMax * config.raft.tickMs
+    return {
       ownId: nodeId(config.id),
       members: [],
       isOpen: true,
@@ -440,18 +308,57 @@ function openTransport(
       group: config.group,
       identity: own,
       version: PROGRAM_VERSION,
-      clock,
-      logger: logger.child({ part: 'peers' }),
-      ...network,
+      clock: this.#clock,
+      logger: this.#logger.child({ part: 'peers' }),
+      ...this.#network,
       redialMs: { min: 50, max: 1_000 },
       connectTimeoutMs: electionMs,
       silenceMs: electionMs,
-      onPendingOverflow,
-      onMismatch,
-      tls,
-    },
-    handlers,
-  )
+      onPendingOverflow: () => this.onPendingOverflow(),
+      onMismatch: (other) => this.onMismatch(other),
+      tls: this.#tls,
+    }
+  }
+
+  #handlers(admission: PeerAdmission): PeerHandlers {
+    const { group } = this.#config
+    return {
+      judgePeer: async (greeting, origin) => {
+        const verdict = await admission.judge(greeting, origin)
+        if (verdict.accepted) await this.#testimonies.greeted(greeting.fromId, greeting.testimony)
+        return verdict
+      },
+      onRefusedAsDuplicate: (peer, processId) => admission.processes.refusedBy(peer, processId),
+      testimonyFor: (peer) => this.#testimonies.ownFor(peer),
+      onRaft: (from, body) => {
+        const state = this.#state
+        if (state.type === 'attached' && state.parts.roster.reach.has(from)) state.user.onRaft(from, body)
+      },
+      onCall: (from, kind, body, signal) =>
+        this.calls.registry.answer({ group, id: from }, kind, body, signal),
+      holdReply: (kind, reply) => this.calls.registry.holdReply(kind, reply),
+      onConnection: (event) => {
+        this.#parts.roster.connectionChanged(event)
+        const state = this.#state
+        if (state.type === 'attached') state.user.onConnection(event)
+        else if (state.type === 'recovering') state.missed.set(event.peer, event)
+      },
+    }
+  }
+
+  /** Registers the calls that a recovering member answers too. */
+  #serveCalls({ calls, roster }: LinkParts): void {
+    calls.serve(CLOCK_CALL, () => this.#clock.wall())
+    calls.serve(MEMBERS_CALL, (configuration, _signal, from) =>
+      roster.configurationReceived(from.id, configuration),
+    )
+    calls.serve(FETCH_LOG_CALL, ({ first, bytesMax }) => {
+      const fetchLog = this.#state.type === 'attached' ? this.#state.user.fetchLog : this.#fetchRecoveringLog
+      if (fetchLog === undefined)
+        throw new BrokerError('NO_LEADER', 'this member is still recovering its log')
+      return fetchLog(first, Math.min(bytesMax, REPAIR_BYTES_MAX))
+    })
+  }
 }
 
 /** Addresses stored in the data directory take precedence over those in the configuration file. */
@@ -460,19 +367,4 @@ function withNewer(
   known: readonly MemberAddresses[],
 ): readonly MemberAddresses[] {
   return [...known, ...file.filter(({ id }) => known.every((member) => member.id !== id))]
-}
-
-function notMet({ id, peer }: MemberAddresses, tlsFailure: string): BrokerError {
-  if (tlsFailure !== '') {
-    return new BrokerError('PEER_REFUSED', `TLS with member ${id} at ${peer} fails: ${tlsFailure}`)
-  }
-  const message = `member ${id} does not answer at ${peer}: start it first, with an empty data folder and "join" in its configuration`
-  return new BrokerError('PEER_REFUSED', message)
-}
-
-/** Splits a configured endpoint into host and port. */
-export function addressOf(endpoint: string): { readonly host: string; readonly port: number } {
-  const address = splitEndpoint(endpoint)
-  assert(address !== undefined, 'a validated endpoint is host:port', { endpoint })
-  return address
 }

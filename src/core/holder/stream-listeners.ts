@@ -2,7 +2,7 @@
 import { broken } from '../../base/assert.ts'
 import { planMemory } from '../../base/memory/memory-plan.ts'
 import type { ListenersConfig } from '../../config/config.ts'
-import { addressOf } from '../../routing/peer-link.ts'
+import { addressOf } from '../../config/address-of.ts'
 import { standbyNotice } from '../../routing/standby-clients.ts'
 import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
 import type { StreamReader } from '../../rpc/streams/client-stream.ts'

@@ -7,7 +7,7 @@
  */
 import { BlockList, isIP } from 'node:net'
 import type { Clock } from '../../base/ports.ts'
-import { addressOf } from '../../routing/peer-link.ts'
+import { addressOf } from '../../config/address-of.ts'
 import { isLoopback } from '../../rpc/bind-address.ts'
 import type { Address, Endpoints } from '../../rpc/generated/apache-definition.ts'
 import type { CallContext, Method } from '../../rpc/service.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { assignmentRequests, routeRequests } from '../../../src/frontends/grpc/codecs.ts'
 import { MemberRoutes } from '../../../src/frontends/grpc/member-routes.ts'
-import { addressOf } from '../../../src/routing/peer-link.ts'
+import { addressOf } from '../../../src/config/address-of.ts'
 
 const ALL = '10.0.0.1:8081;10.0.0.2:8081;10.0.0.3:8081'
 const CALL = { language: 'JAVA', version: '5.2.0', peer: '10.0.0.9:4000', localAddress: '10.0.0.1:8081' }
