@@ -10,6 +10,7 @@ import { RawClient } from '../harness/clients/raw-client.ts'
 import { Group } from '../harness/group.ts'
 import { loopbackPlace, type MemberPlace } from '../harness/member.ts'
 import { cpuMicros } from './cpu.ts'
+import { writeFigures } from './figures.ts'
 import { positive } from './options.ts'
 import { PeakMemory } from './peak-memory.ts'
 import { printFigures, printTable, short, sum } from './report.ts'
@@ -22,6 +23,12 @@ const FILL_STEP_MESSAGES = 5_000_000
 const RECEIVERS = 64
 const CODE_OK = 20_000
 
+/** What a step measured: `value` is in seconds or in messages per second. */
+interface Result {
+  readonly value: number
+  readonly text: string
+}
+
 const { values } = parseArgs({
   options: {
     messages: { type: 'string', default: '100000000' },
@@ -29,6 +36,7 @@ const { values } = parseArgs({
     seconds: { type: 'string', default: '10' },
     drain: { type: 'string', default: '1000000' },
     folder: { type: 'string' },
+    out: { type: 'string', default: '' },
     'fill-only': { type: 'boolean', default: false },
   },
 })
@@ -74,20 +82,37 @@ async function measure(): Promise<void> {
     'log, GB': ((await member.admin.describeMember())?.logBytes ?? Number.NaN) / 1e9,
   }
   await member.signal('SIGTERM')
-  await step('start after a clean stop', start)
-  await step(`consume the oldest ${drain}`, catchUp)
-  await step(`store in batches of ${BATCH}`, () => store({ seconds, warmSeconds: 2 }))
+  const started = await step('start after a clean stop', start)
+  const consumed = await step(`consume the oldest ${drain}`, catchUp)
+  const stored = await step(`store in batches of ${BATCH}`, () => store({ seconds, warmSeconds: 2 }))
   await member.signal('SIGKILL')
-  await step('start after kill -9', start)
+  const recovered = await step('start after kill -9', start)
   printTable([`one member, ${size}-byte bodies`, 'measured', 'peak memory, MB'], rows)
   printFigures(figures)
+  writeFigures(values.out, 'backlog', {
+    logGigabytes: figures['log, GB'],
+    startSeconds: started.value,
+    startMegabytes: started.megabytes,
+    consumePerSecond: consumed.value,
+    consumeMegabytes: consumed.megabytes,
+    storePerSecond: stored.value,
+    storeMegabytes: stored.megabytes,
+    recoverSeconds: recovered.value,
+    recoverMegabytes: recovered.megabytes,
+  })
 }
 
-async function step(name: string, work: () => Promise<string>): Promise<void> {
+async function step(
+  name: string,
+  work: () => Promise<Result>,
+): Promise<{ value: number; megabytes: number }> {
   const memory = new PeakMemory(() => group.pids)
-  const row = [name, await work(), short(memory.stop())]
+  const { value, text } = await work()
+  const megabytes = memory.stop()
+  const row = [name, text, short(megabytes)]
   rows.push(row)
   console.log(`  ${row.join(' | ')} MB`)
+  return { value, megabytes }
 }
 
 /** The messages that the topic still holds. */
@@ -95,7 +120,7 @@ async function backlog(): Promise<number> {
   return (await member.admin.describeTopic(TOPIC)).summary.messageCount
 }
 
-async function store(length: Pick<LoadPlan, 'calls' | 'seconds' | 'warmSeconds'>): Promise<string> {
+async function store(length: Pick<LoadPlan, 'calls' | 'seconds' | 'warmSeconds'>): Promise<Result> {
   const plan = { addresses: [member.endpoint], topic: TOPIC, size, batch: BATCH, inflight: 8, attempts: 20 }
   const { load, cpuMicrosPerMessage } = await runLoad({ ...plan, ...length }, group.pids)
   if (load.failed > 0) throw new Error(`${load.failed} calls failed: ${load.lastError}`)
@@ -103,7 +128,7 @@ async function store(length: Pick<LoadPlan, 'calls' | 'seconds' | 'warmSeconds'>
 }
 
 /** A new consumer group starts at the oldest message. */
-async function catchUp(): Promise<string> {
+async function catchUp(): Promise<Result> {
   const name = `catch-up-${Date.now()}`
   const plan = { address: member.endpoint, topic: TOPIC, group: name, receivers: RECEIVERS, drain }
   const { flow, cpuMicrosPerMessage } = await runFlow(plan, group.pids)
@@ -112,7 +137,7 @@ async function catchUp(): Promise<string> {
   return rateOf(flow.ackedPerSecond, cpuMicrosPerMessage)
 }
 
-async function start(): Promise<string> {
+async function start(): Promise<Result> {
   const startedAt = performance.now()
   await group.startAll()
   const client = new RawClient(member.endpoint)
@@ -120,9 +145,13 @@ async function start(): Promise<string> {
   const elapsedSeconds = (performance.now() - startedAt) / 1000
   client.close()
   if (status?.code !== CODE_OK) throw new Error(`the first send failed: ${status?.message}`)
-  return `${short(elapsedSeconds)} s to the first stored message, ${short(cpuMicros(member.pid) / 1e6)} s of CPU`
+  const text = `${short(elapsedSeconds)} s to the first stored message, ${short(cpuMicros(member.pid) / 1e6)} s of CPU`
+  return { value: elapsedSeconds, text }
 }
 
-function rateOf(perSecond: number, cpuMicrosPerMessage: readonly number[]): string {
-  return `${perSecond} messages/s, ${short(sum(cpuMicrosPerMessage))} µs of CPU each`
+function rateOf(perSecond: number, cpuMicrosPerMessage: readonly number[]): Result {
+  return {
+    value: perSecond,
+    text: `${perSecond} messages/s, ${short(sum(cpuMicrosPerMessage))} µs of CPU each`,
+  }
 }

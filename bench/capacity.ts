@@ -3,6 +3,7 @@ import { Group } from '../harness/group.ts'
 import type { Member } from '../harness/member.ts'
 import { sleep } from '../harness/wait.ts'
 import { cpuMicros } from './cpu.ts'
+import { writeFigures } from './figures.ts'
 import { tcpBytes, writtenBytes } from './io-counters.ts'
 import { type BenchOptions, withOptions } from './options.ts'
 import { median, printTable, short } from './report.ts'
@@ -12,6 +13,7 @@ import { runLoad } from './run-load.ts'
 
 const MEMBERS = 3
 const BODY_BYTES = [128, 1_024, 8_192]
+const PUBLISHED_TOPIC = 'consumed-1024'
 /** The load outlasts the measurement, because the counters of a connection vanish when it closes. */
 const MARGIN_SECONDS = 0.5
 /** In the order of `Sample.counters`. */
@@ -57,6 +59,19 @@ await withOptions({ seconds: 3, rounds: 3 }, async (options) => {
       ...head.map((_, column) => short(median((runs[n] ?? []).map((run) => run[column] ?? Number.NaN)))),
     ]),
   )
+  if (options.out === '') return
+  const published = runs[loads.findIndex(({ topic }) => topic === PUBLISHED_TOPIC)] ?? []
+  if (published.flat().some((cost) => cost < 0))
+    throw new Error('the load closed its connections before their counters were read: use an idle machine')
+  // The leader's columns come before the follower's.
+  const ofLeader = (column: string): number =>
+    median(published.map((run) => run[head.indexOf(column)] ?? Number.NaN))
+  writeFigures(options.out, 'capacity', {
+    logBytes: ofLeader('log B'),
+    writtenBytes: ofLeader('written B'),
+    inBytes: ofLeader('in B'),
+    outBytes: ofLeader('out B'),
+  })
 })
 
 /** Returns the message rate, followed by the cost per message for each of `COLUMNS`. */

@@ -19,11 +19,3 @@ export function startRead(
   createInterface(child.stdout).on('line', onLine)
   return track(child)
 }
-
-/** Starts a Node program, and resolves when it has printed its first line. */
-export function startReady(args: readonly string[]): Promise<ChildProcess> {
-  return new Promise((resolve, reject) => {
-    const child = startRead(args, () => resolve(child))
-    child.once('exit', (code) => reject(new Error(`${args[0]} exited with code ${code}`)))
-  })
-}

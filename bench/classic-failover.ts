@@ -18,7 +18,7 @@ import { writeFigures } from './figures.ts'
 import { positive } from './options.ts'
 import { printTable, short } from './report.ts'
 
-const SUBJECTS = ['default', 'alias', 'stable', 'apache', 'controller'] as const
+const SUBJECTS = ['default', 'alias', 'stable', 'controller'] as const
 const FAULTS = ['transfer', 'restart', 'kill'] as const
 const REFRESH_MS = 30_000
 const AFTER_REFRESH_MS = 2_000
@@ -50,17 +50,16 @@ await withJava(values, ['Probe'], async (classPath, root) => {
     const own: string[][] = []
     for (const fault of faults) {
       const folder = join(root, `${name}-${fault}`)
-      const subject = await (name === 'apache' || name === 'controller'
-        ? startApache(name === 'apache' ? 'dledger' : name, { classPath, folder, jvm: SMALL_JVM })
+      const subject = await (name === 'controller'
+        ? startApache(name, { classPath, folder, jvm: SMALL_JVM })
         : startDledger(name, folder))
       own.push(await measure(name, subject, fault, classPath, folder))
       await subject.close()
     }
     return own
   }
-  // A run mostly waits, so the routes run at the same time. Apache's DLedger group uses a whole core even under light load.
-  const rows = await Promise.all(subjects.filter((name) => name !== 'apache').map(run))
-  if (subjects.includes('apache')) rows.push(await run('apache'))
+  // A run mostly waits, so the subjects run at the same time.
+  const rows = await Promise.all(subjects.map(run))
   console.log(`${rate} plain and ${rate} selector sends a second; pauses are the longest, in seconds`)
   const pauses = CLIENTS.map((client) => `${client} pause`)
   printTable(

@@ -2,12 +2,13 @@
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { type Ephemeral, startEphemeral } from '../harness/ephemeral.ts'
+import { writeFigures } from './figures.ts'
 import { withOptions } from './options.ts'
 import { median, printTable, short } from './report.ts'
 
 const AT_ONCE = 20
 
-await withOptions({ seconds: 1, rounds: 11 }, async ({ folder, rounds }) => {
+await withOptions({ seconds: 1, rounds: 11 }, async ({ folder, rounds, out }) => {
   // Node 20 parses extra certificates at every start, which would flatter the ratio.
   const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined, TMPDIR: folder }
   const start = (): Promise<Ephemeral> => startEphemeral(['--topic', 'orders'], env)
@@ -43,6 +44,7 @@ await withOptions({ seconds: 1, rounds: 11 }, async ({ folder, rounds }) => {
       ['directories left', String(readdirSync(folder).length), '0'],
     ],
   )
+  writeFigures(out, 'dev', { readyMs: median(readyMs), megabytes: median(megabytes) })
 })
 
 function residentMegabytes({ child }: Ephemeral): number {

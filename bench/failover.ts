@@ -4,6 +4,7 @@
  */
 import { Group } from '../harness/group.ts'
 import { sleep } from '../harness/wait.ts'
+import { writeFigures } from './figures.ts'
 import { type BenchOptions, withOptions } from './options.ts'
 import { median, printTable } from './report.ts'
 import { runLoad } from './run-load.ts'
@@ -28,6 +29,8 @@ await withOptions({ seconds: 5, rounds: 10 }, async (options) => {
   }
   await cluster.close()
   tell(runs)
+  const gaps = runs.map((run) => run.longestGapMs)
+  writeFigures(options.out, 'failover', { gapMsMedian: median(gaps), gapMsMax: Math.max(...gaps) })
 })
 
 async function killOnce(cluster: Group, options: BenchOptions): Promise<LoadResult> {

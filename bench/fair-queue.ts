@@ -6,6 +6,7 @@ import { runCli } from '../harness/clients/cli.ts'
 import { RawClient } from '../harness/clients/raw-client.ts'
 import { Group } from '../harness/group.ts'
 import { eventually, sleep } from '../harness/wait.ts'
+import { writeFigures } from './figures.ts'
 import { positive, withOptions } from './options.ts'
 import { median, printFigures, sum } from './report.ts'
 
@@ -32,7 +33,7 @@ interface Run {
 const backlogAt = process.argv.indexOf('--backlog')
 const backlog = backlogAt < 0 ? 1_000_000 : positive('backlog', process.argv.splice(backlogAt, 2)[1] ?? '')
 
-await withOptions({ seconds: 5, rounds: 3 }, async ({ seconds, warm, rounds, folder }) => {
+await withOptions({ seconds: 5, rounds: 3 }, async ({ seconds, warm, rounds, folder, out }) => {
   const group = await Group.start({ folder, longElections: true })
   try {
     const { endpoint } = await group.healthy()
@@ -62,6 +63,7 @@ await withOptions({ seconds: 5, rounds: 3 }, async ({ seconds, warm, rounds, fol
         'backlog left, messages': left,
         'beside / alone': ratio,
       })
+      writeFigures(out, 'fair-queue', { [`${handlerMs}ms.delayRatio`]: ratio })
       if (ratio <= RATIO_MAX) continue
       console.error(`the backlog multiplies the median delay by more than ${RATIO_MAX}`)
       process.exitCode = 1

@@ -3,7 +3,9 @@ import { connect } from 'node:net'
 import { Group } from '../harness/group.ts'
 import type { Member } from '../harness/member.ts'
 import { sleep } from '../harness/wait.ts'
+import { writeFigures } from './figures.ts'
 import { type BenchOptions, withOptions } from './options.ts'
+import { median } from './report.ts'
 import { interleave, ratiosOf, spreadOf } from './rounds.ts'
 import { runLoad } from './run-load.ts'
 
@@ -23,6 +25,7 @@ await withOptions({ seconds: 3, rounds: 3 }, async (options) => {
     console.log(`gRPC messages/s: ${spreadOf(grpc)}`)
     console.log(`HTTP messages/s: ${spreadOf(http)}`)
     console.log(`HTTP / gRPC: ${spreadOf(ratiosOf(http, grpc))}`)
+    writeFigures(options.out, 'http', { perSecond: median(http), grpcRatio: median(ratiosOf(http, grpc)) })
   } finally {
     await group.close()
   }

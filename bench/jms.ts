@@ -9,6 +9,7 @@ import { freePort } from '../harness/ports.ts'
 import { killHard, projectFolder, tailOf } from '../harness/processes.ts'
 import { cpuMicros } from './cpu.ts'
 import { profileMembers, profilerArguments } from './cpu-profile.ts'
+import { writeFigures } from './figures.ts'
 import { positive } from './options.ts'
 import { median, printTable, short, sum } from './report.ts'
 import { interleave, ratiosOf, spreadOf } from './rounds.ts'
@@ -32,6 +33,7 @@ const { values } = parseArgs({
     warm: { type: 'string', default: '30' },
     'buffer-micros': { type: 'string', default: '100' },
     folder: { type: 'string' },
+    out: { type: 'string', default: '' },
     profile: { type: 'string' },
   },
 })
@@ -78,6 +80,8 @@ for (const shape of SHAPES) {
     const medians = [ours, theirs].map((own) => short(median(own)))
     table.push([`${shape.name}: ${figure}`, ...medians, spreadOf(ratiosOf(ours, theirs))])
   }
+  const [own = 0, peer = 0] = runs.map((turns) => median(turns.map((run) => run['messages/s'] ?? Number.NaN)))
+  writeFigures(values.out, 'jms', { [shape.queue]: own, [`${shape.queue}Artemis`]: peer })
 }
 printTable(['persistent, 1 KiB', ...brokers.map(({ name }) => name), 'ratio'], table)
 if (values.profile !== undefined)

@@ -22,8 +22,6 @@ const { values } = parseArgs({
     warm: { type: 'string', default: '2' },
     seconds: { type: 'string', default: '5' },
     calls: { type: 'string', default: '0' },
-    keyed: { type: 'string', default: '0' },
-    due: { type: 'string', default: '0' },
     backoff: { type: 'string', default: '0' },
     attempts: { type: 'string', default: '1' },
   },
@@ -47,8 +45,6 @@ const load = new Load({
     callsMax: callsMax || Number.POSITIVE_INFINITY,
     attemptsMax: Number(values.attempts),
     attemptMsMax: 3_000,
-    isKeyed: values.keyed === '1',
-    dueSeconds: dueTimes(Number(values.due)),
   },
 })
 await sleep(Number(values.warm) * 1000)
@@ -75,9 +71,3 @@ const result: LoadResult = {
   lastError: (load.tally.lastError ?? load.tally.lastBusy)?.message ?? '',
 }
 console.log(JSON.stringify(result))
-
-/** `after` seconds from now, and each minute of the following hour. No times if it is 0. */
-function dueTimes(after: number): number[] | undefined {
-  const first = Math.floor(Date.now() / 1000) + after
-  return after === 0 ? undefined : Array.from({ length: 60 }, (_, minute) => first + 60 * minute)
-}

@@ -9,23 +9,15 @@ export interface BenchOptions {
   readonly seconds: number
   /** Seconds of load before measuring. */
   readonly warm: number
-  /** Seconds for which memory is watched after the load. */
-  readonly after: number
   /** How often each subject is measured, or how often the leader is killed. */
   readonly rounds: number
-  /** Log that a member has to read or to get, in MiB. */
-  readonly megabytes: number
   /** Data, configuration and logs of the brokers. On the disk that is to be measured. */
   readonly folder: string
-  /** Where clients of three nodes connect: to the leader, or to all members in turn. */
-  readonly through: 'leader' | 'all'
   /** The directory of a build to compare with, and the commit to build there first. Empty if not given. */
   readonly baseline: string
   readonly commit: string
   /** The rows of a comparison to measure; all of them if not given. */
   readonly rows: readonly string[] | undefined
-  /** The directory for CPU profiles. Empty if not given. */
-  readonly profile: string
   /** The `nats-server` executable. Empty if not given. */
   readonly nats: string
   /** The file in which to enter the figures. Empty if not given. */
@@ -45,33 +37,25 @@ export async function withOptions(
       seconds: { type: 'string', default: String(defaults.seconds) },
       rounds: { type: 'string', default: String(defaults.rounds) },
       warm: { type: 'string', default: String(defaults.warm ?? 2) },
-      after: { type: 'string', default: '300' },
-      megabytes: { type: 'string', default: '1024' },
       folder: { type: 'string' },
       baseline: { type: 'string', default: '' },
       commit: { type: 'string', default: '' },
       rows: { type: 'string' },
-      profile: { type: 'string', default: '' },
       nats: { type: 'string', default: '' },
       out: { type: 'string', default: '' },
-      through: { type: 'string', default: 'leader' },
     },
   })
   const folder = mkdtempSync(join(values.folder ?? tmpdir(), 'dledger-bench-'))
   await run({
     seconds: positive('seconds', values.seconds),
     warm: positive('warm', values.warm),
-    after: positive('after', values.after),
     rounds: positive('rounds', values.rounds),
-    megabytes: positive('megabytes', values.megabytes),
     folder,
     baseline: values.baseline,
     commit: values.commit,
     rows: values.rows?.split(','),
-    profile: values.profile,
     nats: values.nats,
     out: values.out,
-    through: values.through === 'all' ? 'all' : 'leader',
   })
   if (values.folder === undefined) rmSync(folder, { recursive: true, force: true })
   else console.log(`data and logs: ${folder}`)

@@ -5,6 +5,7 @@
  */
 import { adminOf } from '../harness/clients/admin.ts'
 import { Group } from '../harness/group.ts'
+import { writeFigures } from './figures.ts'
 import { withOptions } from './options.ts'
 import { median, printFigures, printTable, short, sum } from './report.ts'
 import { runFlow } from './run-flow.ts'
@@ -31,7 +32,7 @@ interface Subject {
   readonly togetherP50: number[]
 }
 
-await withOptions({ seconds: 5, rounds: 3 }, async ({ folder, seconds, warm, rounds }) => {
+await withOptions({ seconds: 5, rounds: 3 }, async ({ folder, seconds, warm, rounds, out }) => {
   const cluster = await Group.start({ count: 3, folder })
   const { endpoint: address } = await cluster.healthy()
   await cluster.createTopic('few')
@@ -87,9 +88,17 @@ await withOptions({ seconds: 5, rounds: 3 }, async ({ folder, seconds, warm, rou
     ]),
   )
   const ratio = (of: (subject: Subject) => readonly number[]): number => median(of(many)) / median(of(few))
+  const figures = {
+    sendRatio: ratio(({ sent }) => sent),
+    receiveRatio: ratio(({ consumed }) => consumed),
+    bothRatio: ratio(({ together }) => together),
+    fewLatencyMs: median(few.togetherP50),
+    manyLatencyMs: median(many.togetherP50),
+  }
   printFigures({
-    [`send rate with ${count} queues, relative to 8`]: ratio(({ sent }) => sent),
-    'receive and acknowledge, relative to 8': ratio(({ consumed }) => consumed),
-    'send, receive and acknowledge concurrently, relative to 8': ratio(({ together }) => together),
+    [`send rate with ${count} queues, relative to 8`]: figures.sendRatio,
+    'receive and acknowledge, relative to 8': figures.receiveRatio,
+    'send, receive and acknowledge concurrently, relative to 8': figures.bothRatio,
   })
+  writeFigures(out, 'queues', figures)
 })

@@ -1,6 +1,4 @@
 /** Runs the load generator once and measures the CPU time of the servers meanwhile. */
-import { environmentWith } from '../harness/clients/security.ts'
-import type { ClientSecurity } from '../src/rpc/client-security.ts'
 import { benchProgram, startRead } from './children.ts'
 import { cpuMicros } from './cpu.ts'
 import type { LoadResult } from './load-result.ts'
@@ -25,12 +23,6 @@ export interface LoadPlan {
   readonly size?: number
   /** Ends after so many calls, not after `seconds`; there is no warm-up then. */
   readonly calls?: number
-  /** 1: each message has a key of its own. */
-  readonly keyed?: 1
-  /** Messages are delayed: due so many seconds from now, and spread over an hour from there. */
-  readonly due?: number
-  /** The generator's credentials and CA. Default: those of the environment. */
-  readonly security?: ClientSecurity | undefined
 }
 
 /** The generator's result and, for each watched process in order, its CPU microseconds for each message. */
@@ -40,24 +32,10 @@ export interface Measured {
 }
 
 /** `measuring` is called when the warm-up is over. Rejects when the generator ends without a result. */
-export function runLoad(plan: LoadPlan, pids: readonly number[], measuring?: () => void): Promise<Measured> {
-  const environment = plan.security && environmentWith(plan.security)
-  return runGenerator(
-    [benchProgram('load'), ...argumentsOf(plan)],
-    plan.batch ?? 1,
-    pids,
-    measuring,
-    environment,
-  )
-}
-
-/** Like `runLoad`, for any Node program that prints the same lines. `batch` is the number of messages in its calls. */
-export async function runGenerator(
-  args: readonly string[],
-  batch: number,
+export async function runLoad(
+  plan: LoadPlan,
   pids: readonly number[],
-  measuring: () => void = () => undefined,
-  environment?: NodeJS.ProcessEnv,
+  measuring?: () => void,
 ): Promise<Measured> {
   let before: number[] = []
   let load: LoadResult | undefined
@@ -66,16 +44,16 @@ export async function runGenerator(
     const said = JSON.parse(line) as LoadResult | { readonly event: 'measuring' }
     if (said.event === 'measuring') {
       before = pids.map(cpuMicros)
-      measuring()
+      measuring?.()
       return
     }
     load = said
     spent = pids.map((pid, n) => cpuMicros(pid) - (before[n] ?? 0))
   }
-  const child = startRead(args, read, environment)
+  const child = startRead([benchProgram('load'), ...argumentsOf(plan)], read)
   const code = await new Promise((resolve) => child.once('close', resolve))
   if (load === undefined) throw new Error(`the load generator ended with code ${String(code)} and no result`)
-  const messages = Math.max(1, load.calls * batch)
+  const messages = Math.max(1, load.calls * (plan.batch ?? 1))
   return { load, cpuMicrosPerMessage: spent.map((micros) => micros / messages) }
 }
 
@@ -94,8 +72,6 @@ function argumentsOf(plan: LoadPlan): string[] {
     attempts: plan.attempts,
     size: plan.size,
     calls: plan.calls,
-    keyed: plan.keyed,
-    due: plan.due,
   }
   return Object.entries(values).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}`, String(value)],

@@ -8,6 +8,7 @@ import { Group } from '../harness/group.ts'
 import type { Member } from '../harness/member.ts'
 import { eventually } from '../harness/wait.ts'
 import { untilAtTail } from './at-the-tail.ts'
+import { writeFigures } from './figures.ts'
 import { withOptions } from './options.ts'
 import { median, printFigures, printTable, short, sum } from './report.ts'
 import { type LoadPlan, type Measured, runLoad } from './run-load.ts'
@@ -31,7 +32,7 @@ interface Subject {
 
 let failedSends = 0
 
-await withOptions({ seconds: 3, rounds: 3, warm: 4 }, async ({ folder, seconds, rounds, warm }) => {
+await withOptions({ seconds: 3, rounds: 3, warm: 4 }, async ({ folder, seconds, rounds, warm, out }) => {
   const subjects = [await start(folder, 0), await start(folder, 1), await start(folder, 3)] as const
   const [plain, one, three] = subjects
   const full = { seconds, warmSeconds: 1 }
@@ -67,6 +68,14 @@ await withOptions({ seconds: 3, rounds: 3, warm: 4 }, async ({ folder, seconds, 
     'link bytes, 3 standbys / 1': ratio(three, one, 'linkBytes'),
     'full send rate, 1 standby behind 2 MiB/s / none': median(slowRatios),
     'failed sends': failedSends,
+  })
+  const linkBytes = (subject: Subject): number => median(subject.rounds.map((round) => round.linkBytes))
+  writeFigures(out, 'standby', {
+    perSecond: half.ratePerSecond,
+    oneLagSeconds: lagsMs[0] / 1_000,
+    threeLagSeconds: lagsMs[1] / 1_000,
+    oneLinkBytes: linkBytes(one),
+    threeLinkBytes: linkBytes(three),
   })
 })
 

@@ -1,16 +1,14 @@
 /**
  * Whether a group stays flat under a long load: 1 KiB messages with keys are sent, received and acknowledged while
  * retention deletes the oldest segments. Meanwhile a probe sends a message and queries its key, on each member in turn.
- * `--baseline DIR` measures the build in that directory instead of this one.
  */
-import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { newMessageId, RawClient } from '../harness/clients/raw-client.ts'
 import { Group } from '../harness/group.ts'
 import { freePort } from '../harness/ports.ts'
-import { programOf, projectFolder } from '../harness/processes.ts'
 import { sleep } from '../harness/wait.ts'
 import { BrokerError } from '../src/base/errors.ts'
 import { FailoverClient } from '../src/client/tools/failover-client.ts'
@@ -18,6 +16,7 @@ import { Load } from '../src/load/load.ts'
 import { Code } from '../src/rpc/generated/apache-enums.ts'
 import type { QueryCalls } from '../src/rpc/generated/query-types.ts'
 import { cpuMicros, residentBytes } from './cpu.ts'
+import { writeFigures } from './figures.ts'
 import { positive } from './options.ts'
 import { median, printFigures, short, sum } from './report.ts'
 import { topicNames } from './topic-names.ts'
@@ -65,8 +64,8 @@ const { values } = parseArgs({
     topics: { type: 'string', default: '1' },
     /** `retention.bytes` in MiB. */
     megabytes: { type: 'string', default: '512' },
-    baseline: { type: 'string' },
     folder: { type: 'string' },
+    out: { type: 'string', default: '' },
   },
 })
 const seconds = 60 * positive('minutes', values.minutes)
@@ -76,15 +75,12 @@ const rate = values.rate === undefined ? 0 : positive('rate', values.rate)
 const batch = Math.ceil(positive('batch', values.batch))
 const topics = topicNames('bench', Math.ceil(positive('topics', values.topics)))
 const retentionMegabytes = Math.ceil(positive('megabytes', values.megabytes))
-const root = resolve(values.baseline ?? projectFolder())
-if (!existsSync(join(root, 'dist'))) throw new Error(`${root} has no build`)
 
 const folder = mkdtempSync(join(values.folder ?? tmpdir(), 'dledger-bench-'))
 const metricsPorts = await Promise.all(Array.from({ length: MEMBERS }, () => freePort()))
 const group = await Group.start({
   count: MEMBERS,
   folder,
-  program: programOf(root),
   config: { log: { segmentBytes: '64MiB' }, retention: { bytes: `${retentionMegabytes}MiB` } },
   memberConfig: (id) => ({ listen: { metrics: `127.0.0.1:${metricsPorts[id - 1]}` } }),
 })
@@ -234,4 +230,10 @@ function report(): void {
   })
   if (tally.lastFailure !== undefined) console.log(`last failure: ${tally.lastFailure.message}`)
   console.log(`RSS MB before the load: ${before.join(' ')}; ${afterSeconds} s after it: ${after.join(' ')}`)
+  writeFigures(values.out, 'sustained', {
+    minutes: seconds / 60,
+    perSecondMin: Math.min(...rates),
+    perSecondMax: Math.max(...rates),
+    leaderMegabytes: Math.max(...intervals.map((interval) => interval.megabytes[0] ?? 0)),
+  })
 }

@@ -2,28 +2,33 @@
  * SendMessage on each value of `transport`: two groups of three members take turns under the same load. The ratio
  * decides which transport is the default (docs/decisions/client-protocols.md).
  */
+import { join } from 'node:path'
 import { Group } from '../harness/group.ts'
-import { TRANSPORTS } from '../src/config/config.ts'
-import { withOptions } from './options.ts'
-import { short } from './report.ts'
-import { measureInTurns, printComparison, rateOf, type Subject, TOPIC } from './send-comparison.ts'
+import { type BenchOptions, withOptions } from './options.ts'
+import { interleave, ratiosOf, spreadOf } from './rounds.ts'
+import { runLoad } from './run-load.ts'
+
+const TOPIC = 'bench'
 
 await withOptions({ seconds: 4, rounds: 3 }, async (options) => {
-  const subjects: Subject[] = []
-  try {
-    for (const transport of TRANSPORTS) {
-      const cluster = await Group.start({
-        folder: `${options.folder}/${transport}`,
-        config: { transport },
-      })
-      subjects.push({ name: transport, cluster, runs: [] })
-      await cluster.createTopic(TOPIC)
-    }
-    await measureInTurns(subjects, options)
-  } finally {
-    await Promise.all(subjects.map(({ cluster }) => cluster.close()))
+  const groups: Group[] = []
+  for (const transport of ['builtin', 'grpc-js']) {
+    const group = await Group.start({ folder: join(options.folder, transport), config: { transport } })
+    await group.createTopic(TOPIC)
+    groups.push(group)
   }
-  printComparison(subjects)
-  const ratio = short(rateOf(subjects, 'builtin') / rateOf(subjects, 'grpc-js'))
-  console.log(`builtin / grpc-js: ${ratio}`)
+  const [builtin = [], grpcJs = []] = await interleave(groups, options.rounds, (group) =>
+    rateOf(group, options),
+  )
+  await Promise.all(groups.map((group) => group.close()))
+  console.log(`builtin messages/s: ${spreadOf(builtin)}`)
+  console.log(`grpc-js messages/s: ${spreadOf(grpcJs)}`)
+  console.log(`builtin / grpc-js: ${spreadOf(ratiosOf(builtin, grpcJs))}`)
 })
+
+async function rateOf(group: Group, { seconds, warm }: BenchOptions): Promise<number> {
+  const { endpoint } = await group.healthy()
+  const { load } = await runLoad({ addresses: [endpoint], topic: TOPIC, seconds, warmSeconds: warm }, [])
+  if (load.failed > 0) console.log(`  ${load.failed} FAILED: ${load.lastError}`)
+  return load.messagesPerSecond
+}

@@ -21,7 +21,7 @@ const DIRECTORIES = [
 /** Compiles the `reference.ts` of each directory and updates its page, or each of its `PAGES`, in place. */
 export async function writeReferencePages() {
   const renderers = DIRECTORIES.map((directory) => `${directory}/reference.ts`)
-  compileTool(renderers, ['src', 'bench', 'test/support', ...DIRECTORIES], 'dist-reference')
+  compileTool(renderers, ['src', 'test/support', ...DIRECTORIES], 'dist-reference')
   for (const directory of DIRECTORIES) {
     const renderer = pathToFileURL(join(ROOT, 'dist-reference', directory, 'reference.js')).href
     const { PAGES, REFERENCE_PATH, withCurrentTables } = await import(renderer)

@@ -1,30 +1,16 @@
-/** Apache RocketMQ on loopback: a name server with three brokers in DLedger or controller mode, or with one broker. */
+/** Apache RocketMQ on loopback: a name server with three brokers in controller mode, or with one broker. */
 import type { ChildProcess } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import {
-  APACHE_BROKER_NAME as GROUP,
-  type ApacheKeys,
-  type ApacheSetting,
-  controllerKeys,
-  launchBroker,
-  launchNameServer,
-  storeOf,
-} from '../../harness/apache.ts'
-import { call, registeredBrokers } from '../../harness/clients/classic-calls.ts'
+import { type ApacheSetting, controllerKeys, launchBroker, launchNameServer } from '../../harness/apache.ts'
+import { registeredBrokers } from '../../harness/clients/classic-calls.ts'
 import { serverPort, serverPorts } from '../../harness/ports.ts'
 import { killHard } from '../../harness/processes.ts'
 import { eventually } from '../../harness/wait.ts'
 import { checkReplicas, electMaster, replicaKeys } from './controller.ts'
 import { createTopicAt, type Subject } from './subject.ts'
 
-/** `DLedgerRequestCode`. DLedger's own port speaks Remoting too. */
-const LEADERSHIP_TRANSFER = 51_005
 const NAMES = {
-  dledger: 'Apache DLedger, 3 nodes',
   controller: 'Apache controller mode, 3 brokers',
   'sync-flush': 'Apache, 1 broker, SYNC_FLUSH',
-  'async-flush': 'Apache, 1 broker, ASYNC_FLUSH',
 } as const
 
 /** Starts the servers, and waits until all brokers are registered. */
@@ -38,22 +24,9 @@ export async function startApache(
     setting,
     mode === 'controller' ? controllerKeys(controller) : {},
   )
-  const ports = await serverPorts(mode === 'dledger' || mode === 'controller' ? 3 : 1)
+  const ports = await serverPorts(mode === 'controller' ? 3 : 1)
   const addresses = ports.map((port) => `127.0.0.1:${port}`)
-  const peerPorts = await serverPorts(ports.length)
-  const peers = peerPorts.map((port, node) => `n${node}-127.0.0.1:${port}`).join(';')
-  const keysOf = (node: number): ApacheKeys =>
-    ({
-      dledger: {
-        enableDLegerCommitLog: true,
-        dLegerGroup: GROUP,
-        dLegerPeers: peers,
-        dLegerSelfId: `n${node}`,
-      },
-      controller: replicaKeys(controller),
-      'sync-flush': { flushDiskType: 'SYNC_FLUSH' },
-      'async-flush': { flushDiskType: 'ASYNC_FLUSH' },
-    })[mode]
+  const keys = mode === 'controller' ? replicaKeys(controller) : { flushDiskType: 'SYNC_FLUSH' }
 
   const startBroker = (node: number): ChildProcess =>
     launchBroker(
@@ -62,7 +35,7 @@ export async function startApache(
       {
         // As in the DLedger configuration that Apache ships. The default is at most 4.
         sendMessageThreadPoolNums: 16,
-        ...keysOf(node),
+        ...keys,
       },
     )
   const brokers = ports.map((_, node) => startBroker(node))
@@ -76,17 +49,6 @@ export async function startApache(
       if (mode === 'controller') await checkReplicas(registered)
       return node
     })
-  const transferDledger = async (from: number): Promise<void> => {
-    const state = readFileSync(join(storeOf(setting, from), `dledger-n${from}`, 'currterm'), 'utf8')
-    const term = Number(/currTerm=(\d+)/.exec(state)?.[1])
-    const ids = {
-      remoteId: `n${from}`,
-      transferId: `n${from}`,
-      transfereeId: `n${(from + 1) % ports.length}`,
-    }
-    const body = Buffer.from(JSON.stringify({ group: GROUP, term, ...ids }))
-    await call(`127.0.0.1:${peerPorts[from]}`, { code: LEADERSHIP_TRANSFER, body })
-  }
   await leader()
   return {
     name: NAMES[mode],
@@ -98,7 +60,7 @@ export async function startApache(
       createTopicAt(addresses[await leader()] ?? '', addresses, nameServer, topic),
     async transferLeadership(): Promise<void> {
       const from = await leader()
-      await (mode === 'controller' ? electMaster(controller, nameServer) : transferDledger(from))
+      await electMaster(controller, nameServer)
       // The old leader may report a timeout although the transfer takes place, so the routes decide.
       await eventually(async () => {
         if ((await leader()) === from) throw new Error(`n${from} still leads: see the logs in ${folder}`)

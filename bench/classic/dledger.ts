@@ -22,12 +22,8 @@ const NAMES = {
 /** What routes give to classic clients. */
 export type Route = keyof typeof NAMES
 
-/** Starts the servers, and waits until routes name the leader. `nodeOptions` are passed to Node for each member. */
-export async function startDledger(
-  route: Route,
-  folder: string,
-  nodeOptions: readonly string[] = [],
-): Promise<Subject> {
+/** Starts the servers, and waits until routes name the leader. */
+export async function startDledger(route: Route, folder: string): Promise<Subject> {
   mkdirSync(folder, { recursive: true })
   const nameServer = `127.0.0.1:${await serverPort()}`
   const names = new NameServerProcess(nameServer, folder)
@@ -43,7 +39,6 @@ export async function startDledger(
     memberConfig: (id) => ({
       remoting: { listen: addresses[id - 1], aliasPort: aliasPorts[id - 1], stableAddress },
     }),
-    nodeOptions: () => nodeOptions,
   })
   const balancers = stableAddress === undefined ? [] : [await startHaproxy(stableAddress, addresses, folder)]
 

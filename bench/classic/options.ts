@@ -1,4 +1,4 @@
-/** What the two classic benchmarks share: their common options, their working directory and their Java programs. */
+/** The options, the working directory and the Java programs of `classic-failover`. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'

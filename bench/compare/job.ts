@@ -3,12 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { NameServerProcess } from '../../harness/name-server.ts'
-import { serverPort } from '../../harness/ports.ts'
 import { projectFolder } from '../../harness/processes.ts'
 import { startBuild } from '../builds.ts'
 import { type Figures, writeFigures } from '../figures.ts'
-import { compilePush, grpcContender, pushContender, secureContender } from '../job/dledger.ts'
+import { grpcContender } from '../job/dledger.ts'
 import type { Contender, JobRound } from '../job/driver.ts'
 import { kafkaContender } from '../job/kafka.ts'
 import { natsContender } from '../job/nats.ts'
@@ -25,11 +23,9 @@ const { values } = parseArgs({
     rows: { type: 'string' },
     nats: { type: 'string', default: 'nats-server' },
     'kafka-jars': { type: 'string', default: '' },
-    'push-jars': { type: 'string', default: '' },
     seconds: { type: 'string', default: '2' },
     rounds: { type: 'string', default: '3' },
     warm: { type: 'string', default: '30' },
-    'java-warm': { type: 'string', default: '20' },
     'kafka-warm': { type: 'string', default: '75' },
     backlog: { type: 'string', default: String(JOBS.backlog.backlog) },
     folder: { type: 'string' },
@@ -42,11 +38,10 @@ if (unknown !== undefined) throw new Error(`--peers takes nats,kafka or none, no
 const seconds = positive('seconds', values.seconds)
 const rounds = positive('rounds', values.rounds)
 const warm = positive('warm', values.warm)
-const javaWarm = positive('java-warm', values['java-warm'])
 const kafkaWarm = positive('kafka-warm', values['kafka-warm'])
 const backlog = { ...JOBS.backlog, backlog: Math.ceil(positive('backlog', values.backlog)) }
 const rows = selectRows(
-  Object.entries({ ...JOBS, backlog, clients: JOBS.flow }).map(([name, job]) => ({
+  Object.entries({ ...JOBS, backlog }).map(([name, job]) => ({
     name,
     job: { ...job, seconds },
   })),
@@ -54,10 +49,7 @@ const rows = selectRows(
 )
 const folder = mkdtempSync(join(values.folder ?? tmpdir(), 'dledger-bench-'))
 
-const peerRows = rows.filter(({ name }) => name !== 'clients')
-const clientRow = rows.find(({ name }) => name === 'clients')
-if (peerRows.length > 0) await comparePeers()
-if (clientRow !== undefined) await compareClients(clientRow.job)
+await comparePeers()
 if (values.folder === undefined) rmSync(folder, { recursive: true, force: true })
 
 async function comparePeers(): Promise<void> {
@@ -66,32 +58,9 @@ async function comparePeers(): Promise<void> {
   if (peers.includes('kafka'))
     others['kafka'] = await kafkaContender(values['kafka-jars'], join(folder, 'kafka'), kafkaWarm)
   const group = await startBuild(projectFolder(), { folder: join(folder, 'dledger') })
-  const contenders = { dledger: await warmed(grpcContender('dledger', group), warm), ...others }
-  for (const { name, job } of peerRows) await runRow(name, job, contenders)
+  const contenders = { dledger: await warmed(grpcContender(group), warm), ...others }
+  for (const { name, job } of rows) await runRow(name, job, contenders)
   await Promise.all([...Object.values(contenders), group].map((part) => part.close()))
-}
-
-/** The flow with other clients and settings, beside the plain one. */
-async function compareClients(job: Job): Promise<void> {
-  const classPath = await compilePush(values['push-jars'], folder)
-  const address = `127.0.0.1:${await serverPort()}`
-  const nameServer = new NameServerProcess(address, folder)
-  nameServer.start()
-  const group = await startBuild(
-    projectFolder(),
-    { folder: join(folder, 'clients'), config: { nameServers: [address] } },
-    true,
-  )
-  const contenders = {
-    dledger: await warmed(grpcContender('dledger', group), warm),
-    'single-ack': grpcContender('dledger, single acknowledgements', group, { isAckedSingly: true }),
-    'java-grpc': await warmed(await pushContender(group, classPath), javaWarm),
-    'java-classic': await warmed(await pushContender(group, classPath, address), javaWarm),
-    secure: await warmed(await secureContender(join(folder, 'secure')), warm),
-  }
-  await runRow('clients', job, contenders)
-  await Promise.all([...Object.values(contenders), group].map((part) => part.close()))
-  await nameServer.kill()
 }
 
 async function warmed(contender: Contender, warmSeconds: number): Promise<Contender> {

@@ -1,18 +1,13 @@
-/** Three NATS servers on loopback with one JetStream stream of three replicas, which sync every write. */
+/** Three NATS servers on loopback with JetStream streams of three replicas, which sync every write. */
 import { execFileSync, spawn } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { serverPorts } from '../../harness/ports.ts'
 import { killHard, track } from '../../harness/processes.ts'
 import { eventually } from '../../harness/wait.ts'
-import { benchProgram } from '../children.ts'
-import { runGenerator } from '../run-load.ts'
 import { openNats } from './nats-connection.ts'
-import { type System, TOPIC } from './system.ts'
 
 const NODES = 3
-const CONNECTIONS = 4
-const INFLIGHT_PER_CONNECTION = 64
 const REQUEST_MS_MAX = 1_000
 
 interface StreamInfo {
@@ -31,23 +26,6 @@ export interface NatsServers {
   readonly mqttAddresses: readonly string[]
   readonly pids: readonly number[]
   close(): Promise<void>
-}
-
-export async function startNats(program: string, folder: string): Promise<System> {
-  const servers = await startNatsServers(program, folder, false)
-  const { name, pids } = servers
-  await createStream(servers, TOPIC)
-  return {
-    name,
-    setup: '3 nodes, fsync',
-    nodes: () => pids.map((pid) => [pid]),
-    async send(batch, { seconds, warm, isSynchronous }) {
-      const shape = isSynchronous === true ? [1, batch] : [CONNECTIONS, batch * INFLIGHT_PER_CONNECTION]
-      const args = [await leaderPort(servers, `STREAM.INFO.${TOPIC}`), TOPIC, ...shape, warm, seconds]
-      return runGenerator([benchProgram('compare/nats-load'), ...args.map(String)], 1, pids)
-    },
-    close: () => servers.close(),
-  }
 }
 
 export async function createStream({ ports: [first = 0] }: NatsServers, name: string): Promise<void> {

@@ -4,9 +4,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { apacheJars } from '../../harness/java.ts'
-import { projectFolder } from '../../harness/processes.ts'
-import { sleep } from '../../harness/wait.ts'
-import { baselineOf } from '../builds.ts'
 import { cpuMicros, statusBytes } from '../cpu.ts'
 import { profileMembers } from '../cpu-profile.ts'
 import { type Figures, writeFigures } from '../figures.ts'
@@ -25,14 +22,11 @@ const PACED_RATE = 200
 const WARM_RATES = [0, PACED_RATE, 0, 0]
 /** Lower than for load generators, because each turn ends by consuming its lag. */
 const LAG_MAX = 4096
-const SETTLE_MS = 3_000
-const IDLE_MS = 5_000
 /** The README is generated from the run `stock`, and the capacity advice from `stock-capacity`. */
 const RUNS = {
   'sync-flush': 'stock',
   controller: 'stock-controller',
-  dledger: 'stock-replicated',
-  none: 'stock-builds',
+  none: 'stock-alone',
 } as const
 const RATE_FIELDS = ['perSecond', 'p50Ms', 'p99Ms']
 const COST_FIELDS = ['serverCpuMicros', 'leaderCpuMicros', 'driverCpuMicros', 'megabytes']
@@ -54,10 +48,7 @@ const { values } = parseArgs({
     apache: { type: 'string' },
     'consumer-threads': { type: 'string' },
     'round-trips': { type: 'string' },
-    baseline: { type: 'string', default: '' },
-    commit: { type: 'string', default: '' },
     node: { type: 'string', default: process.execPath },
-    'baseline-node': { type: 'string' },
     jars: { type: 'string', default: '' },
     'push-jars': { type: 'string', default: '' },
     seconds: { type: 'string', default: '3' },
@@ -69,29 +60,24 @@ const { values } = parseArgs({
     out: { type: 'string', default: '' },
   },
 })
-const hasBaseline = values.baseline !== '' || values['baseline-node'] !== undefined
 const threadsText = values['consumer-threads']
 const threads = threadsText === undefined ? undefined : Math.ceil(positive('consumer-threads', threadsText))
-const apache = values.apache ?? (hasBaseline || threads !== undefined ? 'none' : 'sync-flush')
-if (apache !== 'sync-flush' && apache !== 'controller' && apache !== 'dledger' && apache !== 'none')
-  throw new Error(`--apache takes sync-flush, controller, dledger or none, not ${apache}`)
-if ([apache !== 'none', hasBaseline, threads !== undefined].filter(Boolean).length > 1)
-  throw new Error('a run has one peer: give --apache, --baseline or --consumer-threads')
+const apache = values.apache ?? (threads === undefined ? 'sync-flush' : 'none')
+if (apache !== 'sync-flush' && apache !== 'controller' && apache !== 'none')
+  throw new Error(`--apache takes sync-flush, controller or none, not ${apache}`)
+if (apache !== 'none' && threads !== undefined)
+  throw new Error('a run has one peer: give --apache or --consumer-threads')
 const roundTrips = values['round-trips']?.split(',').map((text) => positive('round-trips', text)) ?? []
 const clients = selectRows(CLIENTS, values.clients?.split(','), 'clients')
 if (values.profile !== undefined && clients.length > 1)
   throw new Error('--profile needs --clients with one name')
-const rows = selectRows(
-  [{ name: 'flow' }, { name: 'latency' }, { name: 'idle' }],
-  values.rows?.split(','),
-).map(({ name }) => name)
+const rows = selectRows([{ name: 'flow' }, { name: 'latency' }], values.rows?.split(',')).map(
+  ({ name }) => name,
+)
 const flow = { ...JOBS.flow, seconds: positive('seconds', values.seconds) }
 const rounds = positive('rounds', values.rounds)
 const warm = positive('warm', values.warm)
 const peerWarm = apache === 'none' ? warm : positive('apache-warm', values['apache-warm'])
-const baseline = hasBaseline
-  ? { root: baselineOf(values), node: values['baseline-node'] ?? values.node }
-  : undefined
 const runName = threads === undefined ? RUNS[apache] : 'stock-capacity'
 if (roundTrips.length > 0) {
   await enterNamespace(async () => {
@@ -101,15 +87,12 @@ if (roundTrips.length > 0) {
 }
 const folder = mkdtempSync(join(values.folder ?? tmpdir(), 'dledger-bench-'))
 
-const build = { root: projectFolder(), node: values.node, isProfiled: values.profile !== undefined }
-const ours = await startMembers('dledger', build, join(folder, 'dledger'))
+const build = { node: values.node, isProfiled: values.profile !== undefined }
+const ours = await startMembers(build, join(folder, 'dledger'))
 const systems: Servers[] = [ours]
-if (baseline !== undefined) systems.push(await startMembers('baseline', baseline, join(folder, 'baseline')))
 if (apache !== 'none') systems.push(await startBrokers(apache, values.jars, join(folder, 'apache')))
-if (rows.some((row) => row !== 'idle')) for (const client of clients) await compare(client)
+for (const client of clients) await compare(client)
 if (threads !== undefined) writeFigures(values.out, runName, { consumerThreads: threads })
-if (rows.includes('idle'))
-  report('idle', systems, ['cpuPercent', 'megabytes'], await Promise.all(systems.map(measureIdle)))
 await Promise.all(systems.map((system) => system.close()))
 if (values.folder === undefined) rmSync(folder, { recursive: true, force: true })
 
@@ -203,18 +186,6 @@ async function applicationOn(
       }
     },
   }
-}
-
-async function measureIdle(system: Servers): Promise<Round[]> {
-  const cpuMs = (): number => sum(system.pids().map(cpuMicros)) / 1000
-  await sleep(SETTLE_MS)
-  const windows: Round[] = []
-  while (windows.length < rounds) {
-    const start = cpuMs()
-    await sleep(IDLE_MS)
-    windows.push({ cpuPercent: (100 * (cpuMs() - start)) / IDLE_MS, megabytes: megabytesOf(system) })
-  }
-  return windows
 }
 
 /** Of all server processes. Mapped files are left out, because Apache maps its whole log. */

@@ -32,8 +32,8 @@ export class Driver {
   readonly #lines: AsyncIterator<string, undefined>
 
   /** `program` is a file of this directory. */
-  static ofNode(name: string, program: string, args: readonly string[] = [], env = process.env): Driver {
-    return new Driver(name, process.execPath, [benchProgram(`job/${program}`), ...args], env)
+  static ofNode(name: string, program: string): Driver {
+    return new Driver(name, process.execPath, [benchProgram(`job/${program}`)])
   }
 
   constructor(name: string, program: string, args: readonly string[], env = process.env) {

@@ -1,6 +1,5 @@
 /** The load generator's producer and consumers as the clients of a turn. */
 import { randomBytes } from 'node:crypto'
-import { securityOf } from '../../harness/clients/security.ts'
 import { RECEIVE_MESSAGES_MAX } from '../../src/base/limits.ts'
 import { Consumer } from '../../src/load/consumer.ts'
 import { type LoadContext, Producer } from '../../src/load/producer.ts'
@@ -27,7 +26,7 @@ export function produce(session: Session): Clients {
 }
 
 export function consume(session: Session, onConsumed: () => void): Clients {
-  const { topic, receiveFrom, isAckedSingly = false } = session.turn
+  const { topic, receiveFrom } = session.turn
   const plan = {
     connections: 1,
     receivers: PREFETCH / RECEIVE_MESSAGES_MAX,
@@ -35,7 +34,6 @@ export function consume(session: Session, onConsumed: () => void): Clients {
     pollSeconds: 20,
     invisibleSeconds: 60,
     rate: 0,
-    isAckedSingly,
   }
   // One read ends many acknowledgements, and the sends that they allow should leave in one write.
   let pending: NodeJS.Immediate | undefined
@@ -54,7 +52,7 @@ export function consume(session: Session, onConsumed: () => void): Clients {
 
 function contextOf({ turn, tally, backlog }: Session, address: string): LoadContext {
   return {
-    targets: [{ address, ...securityOf(address) }],
+    targets: [{ address }],
     topics: [turn.topic],
     backoffMs: 1,
     salt,

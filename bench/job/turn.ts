@@ -28,8 +28,6 @@ export interface Route {
   readonly sendTo: string
   /** The address for each group. */
   readonly receiveFrom: readonly string[]
-  /** Only for gRPC. */
-  readonly isAckedSingly?: boolean
   /** Only for Kafka. */
   readonly lingerMs?: number
 }

@@ -136,7 +136,7 @@ export class Traffic {
   }
 }
 
-export async function openMany(
+async function openMany(
   count: number,
   open: (n: number) => Promise<MqttConnection>,
 ): Promise<MqttConnection[]> {

@@ -11,15 +11,22 @@ import java.util.Random;
 import java.util.Scanner;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
 import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
+import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
+import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
+import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
+import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendStatus;
+import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.Message;
 
 /**
@@ -78,7 +85,7 @@ public class Stock {
     var config = ClientConfiguration.newBuilder().setEndpoints(endpoint).setRequestTimeout(Duration.ofMillis(REQUEST_MS_MAX));
     if (user != null) config.setCredentialProvider(new StaticSessionCredentialsProvider(user, secret));
     var producer = provider.newProducerBuilder().setClientConfiguration(config.build()).setTopics(topics.toArray(String[]::new)).build();
-    Push.startGrpc(config.build(), group, topics, this::arrived);
+    startGrpc(config.build(), group, topics, this::arrived);
     return (topic, body) -> producer.send(provider.newMessageBuilder().setTopic(topic).setBody(body).build());
   }
 
@@ -92,7 +99,7 @@ public class Stock {
     var consumer = new DefaultMQPushConsumer(group, hook);
     consumer.setUseTLS(true);
     consumer.setMqClientApiTimeout(REQUEST_MS_MAX);
-    Push.startClassic(consumer, nameServer, topics, this::arrived);
+    startClassic(consumer, nameServer, topics, this::arrived);
     return (topic, body) -> {
       SendStatus status = producer.send(new Message(topic, body)).getSendStatus();
       if (status != SendStatus.SEND_OK) throw new IllegalStateException(status.name());
@@ -164,5 +171,29 @@ public class Stock {
   static void mark() {
     output.println("mark");
     input.nextLine();
+  }
+
+  static void startGrpc(ClientConfiguration config, String group, List<String> topics, Consumer<ByteBuffer> onBody) throws Exception {
+    ClientServiceProvider.loadService().newPushConsumerBuilder()
+        .setClientConfiguration(config)
+        .setConsumerGroup(group)
+        .setSubscriptionExpressions(topics.stream().collect(Collectors.toMap(topic -> topic, topic -> FilterExpression.SUB_ALL)))
+        .setMessageListener(message -> {
+          onBody.accept(message.getBody());
+          return ConsumeResult.SUCCESS;
+        })
+        .build();
+  }
+
+  static void startClassic(DefaultMQPushConsumer consumer, String nameServer, List<String> topics, Consumer<ByteBuffer> onBody)
+      throws Exception {
+    consumer.setNamesrvAddr(nameServer);
+    consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
+    for (String topic : topics) consumer.subscribe(topic, "*");
+    consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
+      for (var message : messages) onBody.accept(ByteBuffer.wrap(message.getBody()));
+      return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
+    });
+    consumer.start();
   }
 }

@@ -1,8 +1,7 @@
 /** Builds and starts the drivers of the stock clients. */
 import { join } from 'node:path'
-import { runTool } from '../../harness/java.ts'
+import { compileJava, mavenJars, runTool } from '../../harness/java.ts'
 import { projectFolder } from '../../harness/processes.ts'
-import { compilePush, pushJars } from '../job/dledger.ts'
 import { Driver } from '../job/driver.ts'
 
 const SOURCES = join(projectFolder(), 'bench', 'stock')
@@ -25,7 +24,7 @@ export async function startDriver(
   folder: string,
 ): Promise<Driver> {
   if (language === 'java') {
-    const classPath = await compilePush(jars, folder, [join(SOURCES, 'Stock.java')])
+    const classPath = await compileJava(await clientJars(jars), [join(SOURCES, 'Stock.java')], folder)
     return new Driver(name, 'java', [...JVM, `-Duser.home=${folder}`, '-cp', classPath, 'Stock', protocol])
   }
   const env = { ...process.env, HOME: folder, 'rocketmq.client.logRoot': folder }
@@ -34,7 +33,12 @@ export async function startDriver(
 
 /** Afterward, `startDriver` needs no network. */
 export async function downloadClient({ language }: StockClient, jars: string): Promise<void> {
-  await (language === 'java' ? pushJars(jars) : buildGoDriver())
+  await (language === 'java' ? clientJars(jars) : buildGoDriver())
+}
+
+/** The directory of the Java clients' jars: `given`, or if that is empty, one that Maven fills on first use. */
+async function clientJars(given: string): Promise<string> {
+  return given || mavenJars(join(SOURCES, 'pom.xml'), 'push')
 }
 
 async function buildGoDriver(): Promise<string> {

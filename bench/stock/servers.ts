@@ -6,14 +6,14 @@ import type { Group } from '../../harness/group.ts'
 import { apacheJars } from '../../harness/java.ts'
 import { NameServerProcess } from '../../harness/name-server.ts'
 import { serverPort } from '../../harness/ports.ts'
-import { killHard, programOf } from '../../harness/processes.ts'
+import { killHard, projectFolder } from '../../harness/processes.ts'
 import { createUser, generateAuth, generateTls, newCredentials } from '../../harness/secure-group.ts'
 import type { Credentials } from '../../src/rpc/client-security.ts'
 import { startBuild } from '../builds.ts'
 import { startApache } from '../classic/apache.ts'
-import { JVM, type Proxy, startProxy } from '../compare/apache.ts'
 import { profilerArguments } from '../cpu-profile.ts'
 import type { StockClient } from './clients.ts'
+import { JVM, type Proxy, startProxy } from './proxy.ts'
 
 export interface Servers {
   readonly name: string
@@ -27,7 +27,6 @@ export interface Servers {
 }
 
 export interface Build {
-  readonly root: string
   /** The Node executable. */
   readonly node: string
   readonly isProfiled?: boolean
@@ -35,8 +34,7 @@ export interface Build {
 
 /** Three members with the TLS and access control of `dledger init`. A gRPC client is given a follower. */
 export async function startMembers(
-  name: string,
-  { root, node, isProfiled = false }: Build,
+  { node, isProfiled = false }: Build,
   folder: string,
 ): Promise<Servers & { readonly group: Group; readonly nodeVersion: string }> {
   const nodeVersion = execFileSync(node, ['-p', 'process.versions.node'], { encoding: 'utf8' }).trim()
@@ -44,7 +42,6 @@ export async function startMembers(
   const tls = await generateTls(folder, ['127.0.0.1'])
   const names = new NameServerProcess(`127.0.0.1:${await serverPort()}`, folder, {
     config: tls.nameServer,
-    program: programOf(root),
     node,
   })
   names.start()
@@ -57,11 +54,11 @@ export async function startMembers(
   }
   const nodeOptions = (id: number): string[] => (isProfiled ? profilerArguments(folder, id) : [])
   const security = { credentials: auth.credentials, tls: { caPath: tls.caPath } }
-  const group = await startBuild(root, { folder, config, node, nodeOptions }, true, security)
+  const group = await startBuild(projectFolder(), { folder, config, node, nodeOptions }, true, security)
   const credentials = newCredentials('application')
   await createUser(group.member(1).endpoint, credentials, ['Topic:*', 'Group:*'])
   return {
-    name: `${name} on Node ${nodeVersion}`,
+    name: `dledger on Node ${nodeVersion}`,
     group,
     nodeVersion,
     credentials,
@@ -79,7 +76,7 @@ export async function startMembers(
 
 /** Apache RocketMQ accepts TLS by default, and runs without access control. Its proxy starts with the first gRPC client. */
 export async function startBrokers(
-  mode: 'sync-flush' | 'dledger' | 'controller',
+  mode: 'sync-flush' | 'controller',
   jars: string,
   folder: string,
 ): Promise<Servers> {
