@@ -24,8 +24,6 @@ export interface ProducePlan {
   readonly attemptsMax: number
   readonly attemptMsMax: number
   readonly isKeyed?: boolean
-  /** Delivery times in Unix seconds, which the calls use in turn. Without them no message is delayed. */
-  readonly dueSeconds?: readonly number[] | undefined
 }
 
 /** What the producer and the consumer of a run share. */
@@ -59,9 +57,7 @@ export class Producer implements SendOwner {
     this.#context = context
     const { connections, inflight, attemptMsMax, bodyBytes, batch, isKeyed } = plan
     const shape = { bodyBytes, batch, isKeyed, salt: context.salt }
-    this.#templates = context.topics.flatMap((topic) =>
-      (plan.dueSeconds ?? [undefined]).map((dueSeconds) => callTemplate({ ...shape, topic, dueSeconds })),
-    )
+    this.#templates = context.topics.map((topic) => callTemplate({ ...shape, topic }))
     this.pool = new ConnectionPool(
       context.targets,
       connections,

@@ -37,8 +37,6 @@ export interface Subscription {
   readonly messagesMax: number
   readonly pollSeconds: number
   readonly invisibleSeconds: number
-  /** One call acknowledges one message, as in the official clients, instead of a whole response. */
-  readonly isAckedSingly?: boolean
 }
 
 export interface ReceiveOwner {
@@ -70,7 +68,6 @@ export class ReceiveConnection extends RawConnection {
   readonly #idle: Receiver[]
   readonly #receives = new Map<number, { readonly receiver: Receiver; readonly parts: Buffer[] }>()
   readonly #acks = new Map<number, Ack>()
-  readonly #subscription: Subscription
   /** The next acknowledgment as a gRPC message, and the number of its entries. */
   readonly #ack: WireWriter = new WireWriter()
   #ackEntries = 0
@@ -83,7 +80,6 @@ export class ReceiveConnection extends RawConnection {
   constructor(target: Target, subscription: Subscription, topics: readonly string[], owner: ReceiveOwner) {
     super(target)
     this.#owner = owner
-    this.#subscription = subscription
     this.#silenceMsMax = subscription.pollSeconds * 1000 + SILENCE_MARGIN_MS
     this.#idle = topics.map((topic) => receiverOf(subscription, topic))
     this.#headers = headersOf(target)
@@ -97,10 +93,7 @@ export class ReceiveConnection extends RawConnection {
   /** Starts a receive for each idle receiver that the owner admits. */
   poll(now: number): void {
     if (!this.ready || now < this.pausedUntil) return
-    const { isAckedSingly, messagesMax } = this.#subscription
     for (let receiver = this.#idle.at(-1); receiver !== undefined; receiver = this.#idle.at(-1)) {
-      // A message occupies its receiver's place until its single acknowledgment ends, which bounds the open streams.
-      if (isAckedSingly === true && this.#acks.size > (this.#idle.length - 1) * messagesMax) return
       if (!this.#owner.admit(now)) return
       this.#idle.pop()
       this.#askedAt = now
@@ -183,7 +176,6 @@ export class ReceiveConnection extends RawConnection {
         else if (reader.field === MESSAGE) {
           this.#addEntry(response, reader, ackStart)
           messages += 1
-          if (this.#subscription.isAckedSingly === true) this.#sendAck()
         }
         at = end
       }

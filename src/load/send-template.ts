@@ -27,8 +27,6 @@ export interface CallShape {
   readonly salt: string
   /** Each message has its id as a key. */
   readonly isKeyed?: boolean | undefined
-  /** The delivery time in Unix seconds, for delayed messages. */
-  readonly dueSeconds?: number | undefined
 }
 
 export interface CallTemplate {
@@ -102,16 +100,15 @@ function positionsOf(bytes: Buffer, text: string): number[] {
 }
 
 /** A `SendMessageRequest` of `batch` equal messages. */
-function requestBytes({ topic, bodyBytes, batch, isKeyed, dueSeconds }: CallShape, id: string): Buffer {
+function requestBytes({ topic, bodyBytes, batch, isKeyed }: CallShape, id: string): Buffer {
   const system = [
     field(1, Buffer.from('bench')), // tag
     ...(isKeyed === true ? [field(2, Buffer.from(id))] : []),
     field(3, Buffer.from(id)),
     numberField(5, IDENTITY_ENCODING),
-    numberField(6, dueSeconds === undefined ? MessageType.NORMAL : MessageType.DELAY),
+    numberField(6, MessageType.NORMAL),
     field(7, numberField(1, Math.floor(Date.now() / 1000))), // born_timestamp
     field(8, Buffer.from('bench')), // born_host
-    ...(dueSeconds === undefined ? [] : [field(11, numberField(1, dueSeconds))]),
   ]
   const message = field(
     1,

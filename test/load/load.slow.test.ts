@@ -75,10 +75,7 @@ test('a refused send is repeated with the same ids, and busy is counted apart fr
   expect(new Set(server.calls.flatMap(({ ids }) => ids)).size).toBe(3)
 })
 
-test.each([
-  [false, [['handle-0', 'handle-1'], ['handle-2']]],
-  [true, [['handle-0'], ['handle-1'], ['handle-2']]],
-])('with isAckedSingly %s, two responses are acknowledged as %j', async (isAckedSingly, expected) => {
+test('each response is acknowledged with one call', async () => {
   const ok = grpcFrame(field(1, numberField(1, Code.OK)))
   const deliveries = [0, 1, 2].map((n) =>
     grpcFrame(field(2, field(3, field(12, Buffer.from(`handle-${n}`))), field(4, Buffer.alloc(50_000)))),
@@ -94,7 +91,7 @@ test.each([
     })
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  const subscription = { group: 'g', messagesMax: 3, pollSeconds: 20, invisibleSeconds: 60, isAckedSingly }
+  const subscription = { group: 'g', messagesMax: 3, pollSeconds: 20, invisibleSeconds: 60 }
   const load = new Load({
     targets: [{ address: `127.0.0.1:${(server.address() as AddressInfo).port}` }],
     topics: ['t'],
@@ -103,7 +100,7 @@ test.each([
   })
   onTestFinished(() => load.stop().then(() => void server.close()))
   await expect.poll(() => load.tally.consumed, WAIT).toBe(3)
-  expect(acks).toEqual(expected)
+  expect(acks).toEqual([['handle-0', 'handle-1'], ['handle-2']])
 })
 
 test('a send is given up after its last attempt', async () => {
