@@ -49,8 +49,11 @@ export interface TopicCounts {
   readonly topic: string
   /** The number of lines. The next four are parts of it. */
   missing: number
+  /** Every reader had finished these. */
   consumed: number
+  /** These were not due yet. */
   delayed: number
+  /** Open transactions, which a resend leaves out. */
   undecided: number
   deadLetters: number
   /** The messages that are in the shared history, or were resent or recalled. */

@@ -21,6 +21,7 @@ async function verify(path: string, options: VerifyRequest & { readonly json?: t
     groups.push(result)
     if (options.json === true) continue
     const { group, clusterId, savedAtMs, lastIndex, digest } = result
+    // A single file or a `--time` has no saved digest for its last entries.
     const match = isCompared ? ', as on the saved member' : ''
     say(
       `Group ${group} of cluster ${clusterId} restores to ${new Date(savedAtMs).toISOString()}: entry ${lastIndex} gives digest ${digest}${match}.`,

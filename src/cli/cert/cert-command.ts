@@ -15,6 +15,7 @@ import {
 import { addRevokeCommand } from './revoke-command.ts'
 
 const DAYS_MAX = 36_500
+/** The most names and addresses in `--hosts`. */
 const HOSTS_MAX = 100
 const EXAMPLES = `Examples:
   dledger cert ca --cluster prod --out pki/ca

@@ -164,6 +164,7 @@ async function leave(code: number, log: OpenLogger): Promise<never> {
   process.exitCode ??= code
   const isSettled = await log.sealAll(code === EXIT.ok ? LOG_WAIT_MS.stopped : LOG_WAIT_MS.failed)
   // `process.exit` would wait for the thread whose write hangs.
+  // On a frozen file system, the kernel keeps even a killed process and its ports until the thaw.
   if (!isSettled) process.kill(process.pid, 'SIGKILL')
   process.exit()
 }

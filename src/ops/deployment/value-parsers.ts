@@ -14,6 +14,7 @@ import { isLoopback } from '../../rpc/bind-address.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const GROUP_SIZES = [1, 3, 5]
+/** The most names in `init --tls-names`. */
 const TLS_NAMES_MAX = 64
 const HOST_NAME_LENGTH_MAX = 253
 const LABEL = /^[a-z0-9](?:[a-z0-9_-]{0,61}[a-z0-9])?$/

@@ -1,4 +1,7 @@
-/** Finds out from sysfs whether a directory or a swap area lies on dm-crypt. Needs no privileges. */
+/**
+ * Finds out from sysfs whether a directory or a swap area lies on dm-crypt. Needs no privileges. It cannot see the
+ * encryption of a cloud volume or a drive, or below Btrfs and ZFS.
+ */
 import { readdir, readFile, realpath, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { ignoreMissing } from '../../store/has-code.ts'

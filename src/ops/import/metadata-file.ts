@@ -12,6 +12,7 @@ import { parseYaml } from '../../config/yaml-reader.ts'
 import { decodeFastjson } from '../../frontends/classic/codec/fastjson.ts'
 import { type OpenInput, readAll } from '../byte-input.ts'
 
+/** The largest file that `import` reads. */
 const FILE_BYTES_MAX = 64 * 1024 * 1024
 const FILE_NAMES = [
   'metadata.json',

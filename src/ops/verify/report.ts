@@ -17,9 +17,13 @@ export interface VerifyReport {
   readonly sent: number
   readonly acknowledged: number
   readonly received: number
+  /** Acknowledged, but still missing after the drain and its grace time, or its offset was used again. */
   readonly lost: number
+  /** Delivered while invisible or after its acknowledgement, or stored twice within the deduplication window. */
   readonly duplicated: number
+  /** Overtaken within its message group. */
   readonly reordered: number
+  /** Delivered, but never sent. */
   readonly unexpected: number
   /** Repeated deliveries that at-least-once delivery allows. */
   readonly redelivered: number
@@ -27,6 +31,7 @@ export interface VerifyReport {
   readonly unverified: number
   /** The longest time without an acknowledged send, and without a delivery, in all lanes or in one that waited. */
   readonly longestOutageMs: number
+  /** A lost response hides its messages for their invisible time, which counts here. */
   readonly longestDeliveryGapMs: number
   /** A longer outage or delivery gap fails a run that drained. `null`: no limit. */
   readonly outageMsMax: number | null
