@@ -105,7 +105,10 @@ export const WAITING_BYTES_MAX = 256 * MIB
 export const QUERY_MESSAGES_MAX = 64
 /** Message bodies in one response. */
 export const QUERY_BYTES_MAX = 4 * MIB
-/** The dead letters that one call redrives by offset, and how many of one queue can be redriven ahead of older ones. */
+/**
+ * The dead letters that one call redrives by offset, and how many of one queue can be redriven ahead of older ones. Those stay
+ * in the queue until the older ones are gone, because appending the older ones again would change their offsets and ages.
+ */
 export const REDRIVE_SELECTED_MAX = 64
 export const REDRIVEN_AHEAD_MAX = 4_096
 /** One response of a text search ends after it has examined this many bytes, or for this long. */
@@ -321,6 +324,7 @@ export const LEDGER_LEASE_MS_MIN = 2_000
 export const LEDGER_LEASE_MS_DEFAULT = 10_000
 /** Also how long no candidate wins after a restore or a site failover. */
 export const LEDGER_LEASE_MS_MAX = 60_000
+/** The wait of one `WatchWriter`. A longer one is shortened. */
 export const LEDGER_WATCH_MS_MAX = 30_000
 /** The most that a ledger can retain. */
 export const LEDGER_ENTRIES_MAX = 1 << 26

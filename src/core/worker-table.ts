@@ -14,6 +14,7 @@ import type { CallConnection } from '../rpc/service.ts'
 
 /** A worker counts once for each consumer group and topic. Further workers are served, but not listed. */
 export const WORKERS_MAX = 4_096
+/** How long a worker stays listed after it has stopped polling and can hold no message. */
 export const WORKER_LINGER_MS = 30_000
 /** A full table is searched for expired workers at most this often. */
 const SWEEP_EVERY_MS = 1_000

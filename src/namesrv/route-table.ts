@@ -19,7 +19,10 @@ import type {
 } from '../rpc/generated/namesrv-types.ts'
 import { rootOf, supersedes } from '../dledger/membership/cluster-lineage.ts'
 
-/** A member that did not register for this long is forgotten (RocketMQ: brokerExpiredTime). */
+/**
+ * A member that did not register for this long is forgotten (RocketMQ: brokerExpiredTime). Until then, a broker group that
+ * is down stays in the routes, so that the queue selectors of classic clients keep their mapping.
+ */
 export const ENTRY_MS_MAX = 120_000
 /** A running member registers again within this time, even if one attempt fails. */
 const RUNNING_MS_MAX = 40_000

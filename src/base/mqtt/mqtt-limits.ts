@@ -28,6 +28,7 @@ export const MQTT_RECEIVE_MAX = 2_048
 /** The unfinished deliveries of a session, including those of suspended subscriptions. */
 export const MQTT_UNFINISHED_MAX = 1_024
 
+/** The filters in one SUBSCRIBE or UNSUBSCRIBE packet. */
 export const MQTT_PACKET_FILTERS_MAX = 1 << 16
 export const MQTT_CLIENT_ID_BYTES_MAX = 256
 export const MQTT_PROPERTIES_BYTES_MAX = 16 * 1024

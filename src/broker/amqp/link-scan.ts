@@ -1,4 +1,7 @@
-/** Reads the next page for a link that copies messages: a topic subscriber or a browser. */
+/**
+ * Reads the next page for a link that copies messages: a topic subscriber or a browser. A browser sees only the messages
+ * that no consumer holds.
+ */
 import { TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
 import { isOpenToWildcards } from '../../base/amqp/wildcard.ts'
 import { queueOffset } from '../../base/brand.ts'

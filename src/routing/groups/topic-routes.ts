@@ -17,6 +17,7 @@ import { RouteQuery } from './topic-routes-query.ts'
 export const ROUTE_REFRESH_MS = 1_000
 /** Longer than a long poll, and than the 30 s between the route queries of a client. */
 export const ROUTE_IDLE_MS = 180_000
+/** The routes that a member caches. The least recently used are evicted. */
 const ROUTES_MAX = 20_000
 /** Once a group has reported the topic, a lookup waits this long for the others. */
 const STRAGGLER_MS = 500

@@ -1,6 +1,7 @@
 /** Counts refusals of one kind, logs them at a bounded rate, and knows whether there were any recently. */
 import type { Clock, Logger } from '../../base/ports.ts'
 
+/** A refusal is logged at most this often. */
 const LOG_EVERY_MS = 10_000
 /** `status` reports a refusal for this long. */
 export const RECENT_MS = 60_000

@@ -20,6 +20,7 @@ export const OPEN_REQUEST_BYTES_MAX = 1_024
  */
 export const GRACE_MS = 1_000
 export const GRACE_BYTES_MAX = 16 * 1024 * 1024
+/** During the TLS handshake and with grpc-js, received bytes are checked only this often, instead of at every read. */
 const SWEEP_MS = 250
 
 /** The part of a connection that the budgets use. */

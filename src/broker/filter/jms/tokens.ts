@@ -1,4 +1,8 @@
-/** Splits a JMS selector into tokens. Numbers and identifiers have the syntax of Java. Pure. */
+/**
+ * Splits a JMS selector into tokens. Numbers and identifiers have the syntax of Java. Pure.
+ *
+ * Selectors do not share the dialect of SQL92 filters, because JMS has typed properties, arithmetic and `LIKE`.
+ */
 import { BrokerError } from '../../../base/errors.ts'
 import type { Value } from './values.ts'
 
@@ -27,6 +31,7 @@ const TOKEN = new RegExp(
     .join('|'),
   'iuy',
 )
+/** The prefixes with which a selector for Artemis can begin. */
 const PREFIXES =
   /^(?:(convert_string_expressions:)|no_convert_string_expressions:)?(?:(hyphenated_props:)|no_hyphenated_props:)?/
 const HYPHENATED_TOKEN = new RegExp(TOKEN.source.replace('\\p{Mc}]', '\\p{Mc}-]'), TOKEN.flags)

@@ -1,6 +1,7 @@
 /**
  * Numbers of SQL filters: 64-bit integers and doubles, read from the text of a property as Java's
  * `Long.valueOf` and `Double.valueOf` read them (but ASCII digits only, and no hexadecimal doubles).
+ * Unlike in RocketMQ, the literal `0.0` is accepted, and a property has 64 bits even when it is compared with a small integer.
  *
  * Pure.
  */

@@ -1,5 +1,6 @@
 /**
  * The MQTT name to which a RocketMQ producer has addressed a message, with the user properties of rocketmq-mqtt.
+ * A delayed or transactional message reaches the subscriptions that exist when it is due or committed.
  * Rule: `apply` depends on this file, so any other result for the same bytes needs a new format level.
  */
 import { WIRE_BYTES, WireError, WireReader } from '../../../base/encoding/wire.ts'

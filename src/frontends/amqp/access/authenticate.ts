@@ -8,6 +8,7 @@ import { type AccessContext, identifyClient } from '../../../core/holder/client-
 import type { Authenticate, Authentication, SaslStep } from '../endpoint/ports.ts'
 import { ClientPermissions } from './client-permissions.ts'
 
+/** The largest response that a client may send in the SASL exchange. */
 export const SASL_RESPONSE_BYTES_MAX = 2_048
 /** A failed SCRAM proof is answered this late, which hides that keys are derived only for users who exist. */
 export const SCRAM_FAILURE_MS = 200

@@ -8,6 +8,7 @@ import { ProtocolFault, SASL_CODE } from '../codec/performatives.ts'
 import { CONDITION, faultOf, faultOfError } from './faults.ts'
 import type { Authentication, Fault, Permissions, SaslStep } from './ports.ts'
 
+/** The largest frame of the SASL exchange, which precedes authentication. */
 export const SASL_FRAME_BYTES_MAX = 8 * 1024
 
 export interface HandshakeOptions {

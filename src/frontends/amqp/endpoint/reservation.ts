@@ -1,4 +1,8 @@
-/** The message bytes that one connection buffers: incomplete transfers and transactions, or deliveries that await a window. */
+/**
+ * The message bytes that one connection buffers: incomplete transfers and transactions, or deliveries that await a window.
+ * While `clients.memoryBytes` is exhausted, an idle transaction counts as stalled. Its connection can then be closed, and
+ * that rollback uses an attempt.
+ */
 import { assert } from '../../../base/assert.ts'
 import type { Clock } from '../../../base/ports.ts'
 import type { ClientMemory, WaitingBytes } from '../../../core/holder/ports.ts'

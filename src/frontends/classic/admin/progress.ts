@@ -159,6 +159,7 @@ async function reset(context: AdminContext, call: Call, command: Command): Promi
   await context.admin.broker.describeGroup(group)
   // The request for one queue leaves `isForce` false without meaning it.
   const isForced = queueId >= 0 || booleanField(command, 'isForce', true)
+  // Without force (`resetOffsetByTime -f false`), no queue moves forward.
   const target =
     offset >= 0
       ? { to: 'offset', value: offset }

@@ -8,11 +8,13 @@ import type { Family } from '../../../observe/prometheus.ts'
 import { listenError } from '../../../rpc/bind-address.ts'
 import { type Rcode, respond, type Zone } from './dns-zone.ts'
 
+/** A larger query gets no response. */
 const QUERY_BYTES_MAX = 1_232
 /** Over TCP, each message follows its length as a u16. */
 const LENGTH_BYTES = 2
 /** One more closes the oldest. */
 export const CONNECTIONS_MAX = 32
+/** The lifetime of a TCP connection. */
 const CONNECTION_MS_MAX = 10_000
 const UNREAD_BYTES_MAX = 64 * 1024
 

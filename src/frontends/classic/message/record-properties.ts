@@ -37,7 +37,10 @@ const POP_CK = utf8('POP_CK')
 const DELAY = utf8('DELAY')
 const RETRY_TOPIC = utf8('RETRY_TOPIC')
 const ORIGIN_MESSAGE_ID = utf8('ORIGIN_MESSAGE_ID')
-/** A retry or dead letter has served its delay, and would otherwise serve it again if it is sent on. */
+/**
+ * A retry or dead letter has served its delay, and would otherwise serve it again if it is sent on. If a consumer sends a
+ * first delivery on, its delay level starts again, but its timer does not.
+ */
 const OF_FIRST_DELIVERY = [
   'DELAY',
   'TIMER_DELAY_SEC',

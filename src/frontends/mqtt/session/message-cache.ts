@@ -16,6 +16,7 @@ const MESSAGE_BYTES = 512
 const PAGE_MS = 2_000
 /** The limit on the pages of one feed, because a lookup scans them all and a busy feed yields many small pages. */
 const FEED_PAGES_MAX = 64
+/** The reads that a member runs at once for its subscribers. Further reads wait. */
 const READS_MAX = 32
 /** The most that a page holds besides its last body. A page ends with the message that takes it beyond 256 KiB. */
 const PAGE_SLACK_BYTES = PACKET_BYTES_MAX - MESSAGE_BODY_BYTES_MAX + 512 * 1024

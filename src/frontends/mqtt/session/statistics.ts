@@ -7,6 +7,7 @@ import { Load } from './load.ts'
 import type { SessionHost } from './session-host.ts'
 import type { Counters, Shared } from './shared.ts'
 
+/** How often the statistics are updated. A shared subscription gets none. */
 const INTERVAL_MS = 10_000
 const NO_PROPERTIES = new Uint8Array()
 
