@@ -131,9 +131,14 @@ export function missingTools({ tools }: Program): string[] {
   return tools.filter((tool) => !folders.some((folder) => existsSync(join(folder, tool))))
 }
 
+/** The directory from which a program's sources are copied. */
+export function sourcesOf({ name, paths }: Program): string {
+  return join(SOURCES, paths?.source ?? name)
+}
+
 /** Builds what has changed since the last time and returns the command that runs the program. Throws what the tool said. */
 export function build(language: Program): readonly string[] {
-  const source = join(SOURCES, language.paths?.source ?? language.name)
+  const source = sourcesOf(language)
   const folder = join(BUILDS, language.paths?.build ?? language.name)
   const mark = join(folder, '.built')
   const wanted = hashOf(source)

@@ -9,6 +9,8 @@ import { track } from '../../../../../harness/processes.ts'
 import type { Program } from '../../driver/languages.ts'
 
 const RUN_MS_MAX = 600_000
+/** Relative to `test/suites/interop`. */
+const SPRING_EXAMPLE = join('..', '..', '..', 'examples', 'spring-jms')
 
 export interface Client extends Program {
   readonly library: string
@@ -17,7 +19,7 @@ export interface Client extends Program {
 export const JAVA_CLIENTS: readonly Client[] = [
   java('joram', 'JORAM 1.0 with Qpid JMS 1.16.0', join('jms', 'joram'), 'Joram'),
   java('qpid', 'Qpid JMS 2.10.0', join('jms', 'qpid'), 'cases.Main'),
-  java('spring', 'Spring 6.2.11 with Qpid JMS 2.10.0', join('..', '..', 'examples', 'spring-jms'), 'Orders'),
+  java('spring', 'Spring 6.2.11 with Qpid JMS 2.10.0', SPRING_EXAMPLE, 'Orders'),
 ]
 
 export interface JavaRun {
