@@ -26,6 +26,8 @@ export interface NameRule {
   readonly pattern: RegExp
   /** `pattern` in words. */
   readonly characters: string
+  /** Some clients escape further characters in such a name (`display-names.ts`). */
+  readonly hasDisplayNames?: true
 }
 
 const CHARACTERS = { pattern: /^[%|a-zA-Z0-9_-]+$/, characters: 'letters, digits, _, -, % or |' }
@@ -35,12 +37,14 @@ export const TOPIC_NAME: NameRule = {
   noun: 'topic',
   code: 'ILLEGAL_TOPIC',
   lengthMax: TOPIC_NAME_LENGTH_MAX,
+  hasDisplayNames: true,
   ...CHARACTERS,
 }
 export const GROUP_NAME: NameRule = {
   noun: 'consumer group',
   code: 'ILLEGAL_GROUP',
   lengthMax: GROUP_NAME_LENGTH_MAX,
+  hasDisplayNames: true,
   ...CHARACTERS,
 }
 export const LEDGER_NAME: NameRule = {
@@ -75,7 +79,10 @@ export function allowedNames({ lengthMax, characters }: NameRule): string {
 export function checkName(rule: NameRule, name: string | undefined = ''): string {
   if (isName(rule, name)) return name
   const shown = name.length <= NAME_BYTES_MAX ? JSON.stringify(name) : `of ${name.length} characters`
-  throw new BrokerError(rule.code, `invalid ${rule.noun} name ${shown}: use ${allowedNames(rule)}`)
+  const further = rule.hasDisplayNames
+    ? ' (the CLI, HTTP and the TypeScript client also take . : / @ = +)'
+    : ''
+  throw new BrokerError(rule.code, `invalid ${rule.noun} name ${shown}: use ${allowedNames(rule)}${further}`)
 }
 
 /** A topic that a client sends to or receives from. Throws ILLEGAL_TOPIC. */

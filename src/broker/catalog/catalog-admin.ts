@@ -211,7 +211,10 @@ export class CatalogAdmin {
 
   async createGroup({ name, start, startTimeMs, ...update }: GroupRequest): Promise<LogIndex> {
     checkGroup(name)
-    const policy = this.#policyOf(update)
+    // An application repeats this request at every start. An operator's pause or limit must not make it fail.
+    const { paused, deliveryRateMax, inFlightMax } = this.#view.group(name)?.policy ?? {}
+    const kept = taggedIn(GROUP_OPTIONS, { paused, deliveryRateMax, inFlightMax })
+    const policy = this.#policyOf({ ...update, ...kept, ...taggedIn(GROUP_OPTIONS, update) })
     return this.#create(
       { type: 'createGroup', name, start: startPolicy(start, startTimeMs), ...policy },
       'group',

@@ -81,7 +81,7 @@ async function drill(options: DrillOptions): Promise<void> {
   const { addresses, given } = endpointsOf(options)
   if (!given)
     throw new UsageError(
-      'name the group: give --profile with a profile or the directory of init, or --endpoints',
+      'name the group: give --endpoints, or --profile with the directory of init or a profile that has endpoints',
     )
   const ssh = options.ssh ?? (process.env['DLEDGER_SSH'] || SSH_DEFAULT)
   using ask = openStatusClient()

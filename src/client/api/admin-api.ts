@@ -11,7 +11,7 @@ export interface Admin {
   describeTopic(name: string, options?: CallOptions): Promise<TopicInfo>
   /** Deletes the topic with its messages. */
   deleteTopic(name: string, options?: CallOptions): Promise<void>
-  /** Fails with `GROUP_EXISTS` if the group exists with other settings. */
+  /** Fails with `GROUP_EXISTS` if the group exists with other settings. A pause or a delivery limit does not count. */
   createGroup(name: string, options?: GroupOptions): Promise<void>
   describeGroup(name: string, options?: CallOptions): Promise<GroupInfo>
   deleteGroup(name: string, options?: CallOptions): Promise<void>

@@ -86,3 +86,7 @@ test.each([
     expect.objectContaining({ code: 'BAD_REQUEST' }),
   )
 })
+
+test('the refusal of a topic or group name also lists the characters that only some clients take', () => {
+  for (const check of [checkTopic, checkGroup]) expect(() => check('a b')).toThrow('also take . : / @ = +')
+})

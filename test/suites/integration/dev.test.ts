@@ -170,6 +170,13 @@ test('the quick start cuts off the leader, sees another elected, heals and loses
   await statusWhen('healthy')
 })
 
+test('the drill of a corrupt segment finds the process of its member', () => {
+  const [commands = ''] = blocksUnder('docs/operating/drills.md', 'Corrupt a log segment')
+  const pattern = /pgrep -f "(.+)"/.exec(commands)?.[1]?.replace('$PWD/.dledger', folder) ?? 'no pattern'
+  const { stdout } = spawnSync('pgrep', ['-f', pattern], { encoding: 'utf8' })
+  expect(Number(stdout)).toBe(status().members.find(({ id }) => id === 3)?.processId)
+})
+
 test('the faults of scripts add up, outlast a restart, and end with their timer', async () => {
   const shell = shellInClone()
   expect(shell('jepsen-like/scripts/bridge 1 && jepsen-like/scripts/one-way 3 1').status).toBe(0)
