@@ -6,6 +6,7 @@ import type { CanaryResult } from '../../ops/deploy/plan/canary.ts'
 import { deploy, type DeployResult } from '../../ops/deploy/deploy.ts'
 import type { DeployRequest } from '../../ops/deploy/deploy-run.ts'
 import { type PortOptions, realPorts } from '../../ops/deploy/real-ports.ts'
+import { leftOutWarning } from '../../ops/deploy/revoked-advice.ts'
 import { DEPLOYMENT_FILE } from '../../ops/deployment/deployment-file.ts'
 import { HOST_PLACEHOLDER } from '../../ops/hosts/ssh-template.ts'
 import { serverCommand } from '../../ops/program-path.ts'
@@ -79,8 +80,10 @@ async function runDeploy(directory: string, flags: DeployFlags): Promise<void> {
         ? 'Dry run: nothing was changed.'
         : `The cluster matches ${path}, runs version ${result.version} and ${flags.withoutHost === undefined ? 'is healthy' : 'serves'}.`,
     )
-  for (const name of [flags.withoutSite ?? [], flags.withoutHost ?? []].flat())
-    note(`warning: ${name} was left out. Deploy again when it is back.`)
+  if (flags.withoutSite !== undefined)
+    note(`warning: ${flags.withoutSite} was left out. Deploy again when it is back.`)
+  for (const warning of (flags.withoutHost ?? []).flatMap((host) => leftOutWarning(directory, host) ?? []))
+    note(warning)
 }
 
 function canaryText(

@@ -121,9 +121,12 @@ function checkNotRevoked(
   if (revoked.size === 0) return
   const copy = join(directory, directoryOf(host), name)
   const texts = [files.get(secretPath(name)), existsSync(copy) ? readConfigText(copy, 'certificate') : '']
+  const deletion = existsSync(copy)
+    ? ` and delete the .crt files in ${join(directory, directoryOf(host))}`
+    : ''
   if (texts.flatMap((text) => certificatesIn(text).slice(0, 1)).some((one) => revoked.has(keyHashOf(one))))
     refuseInput(
-      `the key of ${name} on ${host} is revoked. Replace the host, or leave it out with --without-host ${host}. To give it new keys after you have reinstalled it, delete the .crt files in ${join(directory, directoryOf(host))}.`,
+      `the key of ${name} on ${host} is revoked. Replace the host, or leave it out with --without-host ${host}. To give it new keys, reinstall it${deletion}.`,
     )
 }
 

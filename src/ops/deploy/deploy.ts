@@ -25,6 +25,7 @@ import type { Plan } from './plan/plan.ts'
 import type { Facts, Step } from './plan/steps.ts'
 import { observeDeployment, prepare } from './prepare-plan.ts'
 import { checkHostsOf } from './release/check-hosts.ts'
+import { withoutRevokedHosts } from './revoked-advice.ts'
 import type { Situation } from '../../health/advice/situation.ts'
 import { admit, advising, failure, type Intent, intentOf, StalledError } from '../situation/admit.ts'
 import { classifyLeaderless } from '../situation/classify-deployment.ts'
@@ -56,7 +57,9 @@ export interface DeployResult {
 /** Unless the run is dry, resolves only when the hosts match the file and the cluster is healthy. A repeat continues. */
 export function deploy(request: DeployRequest, ports: DeploymentPorts): Promise<DeployResult> {
   const intent = intentOf('deploy', request)
-  return advising(intent, () => runDeploy(intent, request, ports))
+  return advising(intent, () => runDeploy(intent, request, ports)).catch((error: unknown) => {
+    throw withoutRevokedHosts(request.directory, error)
+  })
 }
 
 async function runDeploy(

@@ -7,6 +7,7 @@ import { isKeyHash, keyHashOf, type RevokedKeys } from '../../rpc/tls/revoked-ke
 import { certificatesIn } from './certificates.ts'
 import { RETIRED_DIRECTORY, SERVER_CERTIFICATE } from './deployment-directory.ts'
 import type { HostFacts } from './observe.ts'
+import { knownRevoked } from './revoked-files.ts'
 import { directoryOf, SECRETS_DIRECTORY } from '../deployment/host-set.ts'
 import { UsageError } from '../exit-codes.ts'
 
@@ -42,12 +43,18 @@ export function keysIn(path: string): HostKeys {
 /** Why no command may log in to `host`; `undefined` unless one of its certificates in the directory is revoked. */
 export function revokedHostFault(directory: string, host: string, revoked: RevokedKeys): string | undefined {
   if (revoked.size === 0) return undefined
-  const path = join(directory, directoryOf(host))
+  const own = join(directory, directoryOf(host))
+  // The certificates of a replaced host count until its name has new ones.
+  const path = keysIn(own).size > 0 ? own : (retiredDirectories(directory, host).sort().at(-1) ?? own)
   const [name] = [...keysIn(path)].find(([, key]) => revoked.has(key)) ?? []
   return (
     name &&
     `the key of ${name} on ${host} is revoked, so the host is not contacted. Replace it, or reinstall it and delete the .crt files in ${path}.`
   )
+}
+
+export function isRevokedHost(directory: string, host: string): boolean {
+  return revokedHostFault(directory, host, knownRevoked(directory, [])) !== undefined
 }
 
 export function installedKeys({ files }: HostFacts): HostKeys {

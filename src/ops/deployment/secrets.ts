@@ -67,8 +67,9 @@ export class Secrets {
       })
       return new Secrets(set, options, authority, authority.cert)
     }
-    const ca = await readPemFile('the CA of --ca-dir', join(caDirectory, SECRET_FILES.ca))
-    const key = await readPemFile('the CA key of --ca-dir', join(caDirectory, SECRET_FILES.caKey))
+    const [caPath, keyPath] = [join(caDirectory, SECRET_FILES.ca), join(caDirectory, SECRET_FILES.caKey)]
+    const ca = { ...(await readPemFile('the CA', caPath)), label: caPath }
+    const key = { ...(await readPemFile('the CA key', keyPath)), label: keyPath }
     const authority = parseAuthority(ca, key)
     // Only the certificates are copied: the file may also hold a key.
     const bundle = parseCertificates(ca)

@@ -158,7 +158,7 @@ function checkCurrent(directory: string, { facts }: Claim, saved: (host: string)
     const former = formerKeysIn(join(directory, directoryOf(host)))
     if ([...installedKeys(one)].some(([name, key]) => known.get(name) !== key && !former.includes(key)))
       refuseInput(
-        `${host} has other keys than ${directory}, so the stolen host may have others too. Use the directory of the last deploy, or give the certificate file or its hash.`,
+        `${host} has other keys than ${directory}, so the stolen host may have others too. Use the directory of the last deploy, or give the certificate file or its hash. If the keys were replaced by hand, "${serverCommand()} pull ${shellWord(directory)}" updates the directory. It logs in to the stolen host too, so use it only if that host answers and nobody has altered it.`,
       )
   }
 }

@@ -281,7 +281,7 @@ test.each([
   ['--hosts a --data /var/../tmp/x', /cannot keep data under \/tmp/],
   ['--hosts a --group a/b', /1 to 100 letters/],
   ['--hosts a --insecure --ca-dir x', /cannot be used with/],
-  ['--hosts a --ca-dir missing', /CA of --ca-dir .* cannot be read/],
+  ['--hosts a --ca-dir missing', /the CA \(missing\/ca\.crt\) cannot be read/],
   ['--hosts a --tls-names a:1', /not a host name/],
   ['--hosts a --groups 0', /from 1 to 16/],
   ['--hosts a --groups 17', /from 1 to 16/],

@@ -3,6 +3,7 @@ import { afterAll, expect, test } from 'vitest'
 import { createAuthority } from '../../../src/rpc/tls/authority.ts'
 import { firstFile, type Hosts } from './edits.ts'
 import { writersIn } from './messages.ts'
+import { stepsOf } from './operator.ts'
 import { membersIn } from './replication.ts'
 import { keysOn, listOn, secretsOn } from './revoked-keys.ts'
 import { interrupted, takeStep } from './step.ts'
@@ -246,4 +247,69 @@ test('a directory that has missed new keys revokes a hash, but no host', async (
   expect((await checkedStep(world, 'revoke copy --target a'))?.error).toMatch(/b has other keys than/)
   expect(listOn(world.hosts['c'])).toEqual([])
   await succeed(world, `revoke copy --target ${CLIENT_KEY}`)
+})
+
+test('a directory that has missed keys that were replaced by hand is told to pull', async () => {
+  const world = await deployed()
+  const { files } = world.directories['conf']
+  files['b/namesrv.crt'] = files['b/member.crt']
+  expect((await checkedStep(world, 'revoke conf --target a'))?.error).toMatch(/by hand, ".* pull conf"/)
+  await succeed(world, 'pull conf')
+  await succeed(world, 'revoke conf --target a')
+})
+
+test.each([
+  ['deploy conf', []],
+  ['power off c; deploy conf', ['c']],
+  ['deploy conf --without-host a', []],
+])('deploy advises to replace a revoked host, and not to bring it back: %s', async (step, off) => {
+  const world = await deployed('revoke conf --target a')
+  const { files } = world.directories['conf']
+  // The edit needs restarts, which the group cannot spare without a.
+  files['deployment.yaml'] = files['deployment.yaml'].replace('settings:\n', '$&  logLevel: error\n')
+  const { advice, command } = await checkedStep(world, step)
+  const steps = advice.options.flatMap((option) => option.steps)
+  expect(steps.flatMap((one) => (one.type === 'repair' ? one.hosts : []))).toEqual(off)
+  expect(advice.options[0].steps).toContainEqual({ type: 'edit', what: 'hosts', remove: ['a'], add: [] })
+  expect(new Set(advice.options.map((option) => JSON.stringify(option.steps))).size).toBe(
+    advice.options.length,
+  )
+  for (const next of stepsOf(advice.options[0], command)) await succeed(world, next)
+})
+
+test('a revoked host whose name is put back is not contacted until its retired certificates are deleted', async () => {
+  const world = await deployed('revoke conf --target a')
+  const stolen = keysOn(world.hosts['a'])
+  const former = Object.entries(world.directories['conf'].files).filter(([name]) => name.startsWith('a/'))
+  await succeed(world, REPLACE)
+  // The simulator discards the directories that a deploy retires.
+  const retire = (files: typeof former): void => {
+    for (const [name, text] of files) world.directories['conf'].files[`RETIRED/a-1${name.slice(1)}`] = text
+  }
+  await takeStep(world, workstation, 'in conf replace g with a')
+  for (const line of ['deploy conf --dry-run', 'deploy conf']) {
+    retire(former)
+    // A login would end in the advice to correct the access.
+    const outcome = await takeStep(world, workstation, `${line} while a refuse ssh`)
+    expect(outcome?.error).toMatch(/on a is revoked, so the host is not contacted.* in conf\/RETIRED\/a-1\./)
+  }
+  const withoutCertificates = former.filter(([name]) => !name.endsWith('.crt'))
+  retire(withoutCertificates)
+  expect((await checkedStep(world, 'deploy conf'))?.error).toMatch(
+    /on a is revoked.*new keys, reinstall it\.$/,
+  )
+  retire(withoutCertificates)
+  await takeStep(world, workstation, 'reinstall a')
+  await succeed(world, 'deploy conf')
+  expect(keysOn(world.hosts['a']).filter((key) => !stolen.includes(key))).toHaveLength(2)
+  retire(former)
+  await succeed(world, 'deploy conf')
+})
+
+test('deploy names the two files if the key of the CA does not match its certificate', async () => {
+  const world = await deployed()
+  world.directories['conf'].files['ca.key'] = (await createAuthority('shop', Date.UTC(2027, 0))).key
+  expect((await checkedStep(world, 'in conf replace a with g; deploy conf'))?.error).toBe(
+    'conf/ca.key is not the key of a CA in conf/ca.crt',
+  )
 })
