@@ -1,8 +1,9 @@
 import { getEventListeners } from 'node:events'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { broken } from '../../../src/base/assert.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../src/base/limits.ts'
+import { PlanReads } from '../../../src/broker/consume/plan-reads.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
 import { ackRequests } from '../../../src/frontends/grpc/codecs.ts'
 import { headFor } from '../../frontends/grpc/support/facade-world.ts'
@@ -133,6 +134,27 @@ test('what receivers cost that come together grows with the messages that wait, 
   looks.mockClear()
   expect((await receiveAll()).reduce((sum, got) => sum + got)).toBe(messages)
   expect(looks.mock.calls.length).toBeLessThan(20 * messages)
+})
+
+test('one disk read gets the missing data of all waiting receivers', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', 1, 1))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 9)))
+  await sim.send('t', ['a', 'b', 'c'])
+  await sim.finish(sim.receive({ invisibleMs: 10_000 }))
+  const pollUntilMono = sim.clock.mono() + MINUTE_MS
+  const polls = [1, 2, 3].map(() => sim.receive({ messagesMax: 1, pollUntilMono }))
+  await sim.run(1_000, 100)
+  // No pointer is in memory until a read has started.
+  const uncached = vi.spyOn(sim.broker.reader, 'cachedPointers').mockReturnValue(() => undefined)
+  const start = vi.spyOn(PlanReads.prototype, 'start')
+  onTestFinished(() => start.mockRestore())
+  start.mockImplementationOnce(function (this: PlanReads, missing) {
+    uncached.mockRestore()
+    return this.start(missing)
+  })
+  expect((await sim.finish(Promise.all(polls))).flat().map(bodyText)).toEqual(['a', 'b', 'c'])
+  expect(start.mock.calls[0][0]).toHaveLength(3)
 })
 
 test('a defect in planning for a waiting receiver fails that receiver alone', async () => {

@@ -120,6 +120,15 @@ test.each([{ deliveryRateMax: 10 }, { inFlightMax: 1 }])(
   },
 )
 
+test('clients take turns, however many polls each has open', async () => {
+  await start({ deliveryRateMax: 10 }, 100)
+  const many: number[] = []
+  for (let at = 0; at < 8; at++) consume(receiver({ clientId: 'many', messagesMax: 1 }), many)
+  const single = consume(receiver({ clientId: 'single', messagesMax: 1 }))
+  await sim.run(4_000, 10)
+  expect(Math.min(many.length, single.length)).toBeGreaterThan(15)
+})
+
 test('filtered messages use no tokens', async () => {
   await start({ deliveryRateMax: 1 }, 100, 1)
   await sim.finish(sim.broker.operations.send(message('t', 'wanted', 'a')))

@@ -35,6 +35,18 @@ describe.each([false, true])('in a group with fifo=%s', (fifo) => {
     expect(world.sim.clock.mono()).toBeLessThan(pollUntilMono)
   })
 
+  test('a waiting receiver that finds nothing does not delay a later one with another filter', async () => {
+    const world = await FilterWorld.start({ fifo })
+    const pollUntilMono = world.sim.clock.mono() + 20_000
+    void world.poll('a', 'a', { pollUntilMono })
+    await world.wait(500)
+    const later = world.poll('b', 'b', { pollUntilMono })
+    await world.wait(500)
+    await world.send('b')
+    expect(bodiesOf(await world.sim.finish(later))).toEqual(['b0'])
+    expect(world.sim.clock.mono()).toBeLessThan(pollUntilMono)
+  })
+
   test('a redelivery waits for a matching receiver, and uses no attempt meanwhile', async () => {
     const world = await FilterWorld.start({ fifo })
     await world.send('b')

@@ -93,8 +93,7 @@ test('redeliveries and new messages take turns', async () => {
     await (bodyText(message) === 'f1' ? world.putOff(message, 10) : world.ack([message]))
     await world.sim.run(100)
   }
-  expect(order.filter((body) => body !== 'f1')).toEqual(['a1', 'a2'])
-  expect(order.slice(1, 4)).toContain('f1')
+  expect(order).toEqual(['f1', 'f1', 'a1', 'f1', 'a2'])
 })
 
 test.each([0, 1, 2, 3, 5, 8])('an acknowledgement that races a receive by %i ms wakes it', async (ms) => {

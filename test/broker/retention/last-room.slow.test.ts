@@ -49,6 +49,8 @@ test('a disk with an eighth of its reserve takes what retention needs and nothin
     )
   }
   const [held] = await sim.finish(sim.receive({ messagesMax: 1, invisibleMs: 9 * HOUR_MS }))
+  // While a lease exists, the leader records the time regularly, but not on a full disk.
+  await sim.finish(broker.leases.renew(['lease'], { ttlMs: 9 * HOUR_MS, slackMs: 0 }))
 
   sim.disk.capacityBytes = sim.disk.usedBytes + RESERVE_BYTES / 8 - 1
   await sim.run(3_000, 1_000)

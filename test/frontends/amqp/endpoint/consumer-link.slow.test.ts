@@ -42,6 +42,16 @@ test('a link claims no more than its credit, and is woken by new messages', asyn
   expect(await receiver.receive(3)).toEqual(['a', 'b', 'd'])
 })
 
+test('claimed messages that await their read count against the credit', async () => {
+  const amqp = await SimEndpoint.start()
+  await amqp.fill('q', ['a', 'b', 'c', 'd'])
+  const at = amqp.addHolder({}, () => ({ read: () => new Promise(() => undefined) }))
+  const receiver = await (await amqp.session({ at })).receiver('q')
+  receiver.flow(2)
+  await amqp.run(200)
+  expect(await amqp.empty('q')).toEqual(['c', 'd'])
+})
+
 test('credit counts the deliveries that the client has not seen yet', async () => {
   const { amqp, session } = await filled(numbered(9))
   const receiver = await session.receiver('q')
@@ -286,6 +296,20 @@ test('a message that a subscriber returns during a scan comes before those of th
   await amqp.run(100)
   resume?.()
   expect(await receiver.receive(3)).toEqual(['a', 'a', 'b'])
+})
+
+test('a message that a subscriber releases keeps the count of its failed attempts', async () => {
+  const amqp = await SimEndpoint.start()
+  const session = await amqp.session()
+  const receiver = await session.receiver(TOPIC)
+  await amqp.fill('t', ['a'])
+  receiver.flow(10)
+  await receiver.receive(1)
+  session.settle(0, 0, { type: 'modified', deliveryFailed: true })
+  await receiver.receive(2)
+  session.settle(1, 1, { type: 'released' })
+  await receiver.receive(3)
+  expect(marked(receiver.messages)).toEqual(['a', 'a+', 'a+'])
 })
 
 test('a durable subscription outlives a detach, and is deleted through a link without a source', async () => {
