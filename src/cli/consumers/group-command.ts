@@ -22,6 +22,7 @@ import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts
 import { noteStoredName } from '../options/name-arguments.ts'
 import { type GroupStart, parseStart } from '../options/time-option.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
+import { countText } from '../../ops/format.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import { addGroupSkip } from './group-skip.ts'
 import { addGroupWhy } from './group-why.ts'
@@ -210,7 +211,7 @@ function groupText(name: string, { summary, queues, losses, balance }: GroupDesc
   const parent =
     summary?.liteBindTopic === undefined ? [] : [`It reads the lite topics of ${summary.liteBindTopic}.`]
   const rules = `${order}${[attempts, ...parent, ...attributeSentences(GROUP_OPTIONS, summary)].join(' ')}${protocol}`
-  const head = `Consumer group ${name}: a lag of ${summary?.lag ?? 0} messages, ${summary?.inFlight ?? 0} of them in flight. ${rules}`
+  const head = `Consumer group ${name}: a lag of ${countText(summary?.lag ?? 0, 'message')}, ${summary?.inFlight ?? 0} of them in flight. ${rules}`
   const facts = [...balanceLines(balance), ...lossLines(losses)]
   if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...facts].join('\n')
   const rows = tableText(

@@ -22,6 +22,7 @@ import { whole } from '../options/whole-option.ts'
 import { escapeCell, note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { EXIT, UsageError } from '../../ops/exit-codes.ts'
+import { countText } from '../../ops/format.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 
 const EXAMPLES = `Examples:
@@ -173,9 +174,13 @@ function reportUpdate(name: string, result: UpdateLedgerResponse, options: Updat
   say(`The ledger ${dryRun ? 'would be' : 'is'} full: further appends need ${remedy} or higher limits.`)
 }
 
+function entriesText(count: number): string {
+  return count === 1 ? '1 entry' : `${count} entries`
+}
+
 function deletionText({ deletedEntries, deletedBytes, firstIndex }: UpdateLedgerResponse): string {
   if (deletedEntries === 0) return 'no entries'
-  const entries = deletedEntries === 1 ? '1 entry' : `${deletedEntries} entries`
+  const entries = entriesText(deletedEntries)
   // Only whole pages count as deleted bytes, and "0 bytes" would suggest that the entries are empty.
   const freed = deletedBytes === 0 ? '' : ` (freeing ${sizeText(deletedBytes)})`
   return `${entries}${freed} before index ${firstIndex}`
@@ -255,7 +260,7 @@ async function status(name: string, options: CommonOptions): Promise<void> {
   }
   const { firstIndex, lastIndex, entries, bytes: size, leaderId, term } = ledger
   const range = entries === 0 ? `none, the next is ${lastIndex + 1}` : `${firstIndex} to ${lastIndex}`
-  say(`Ledger ${name}${placeText(ledger)}: ${entries} entries (${range}), ${size} bytes.`)
+  say(`Ledger ${name}${placeText(ledger)}: ${entriesText(entries)} (${range}), ${countText(size, 'byte')}.`)
   say(`It keeps ${retentionText(ledger)}. Member ${leaderId} leads in term ${term}.`)
   const { writer, waitingCandidates, snapshot } = ledger
   if (writer) {

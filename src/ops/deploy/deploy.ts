@@ -25,9 +25,9 @@ import type { Plan } from './plan/plan.ts'
 import type { Facts, Step } from './plan/steps.ts'
 import { observeDeployment, prepare } from './prepare-plan.ts'
 import { checkHostsOf } from './release/check-hosts.ts'
-import { withoutRevokedHosts } from './revoked-advice.ts'
 import type { Situation } from '../../health/advice/situation.ts'
-import { admit, advising, failure, type Intent, intentOf, StalledError } from '../situation/admit.ts'
+import { admit, failure, type Intent, intentOf, StalledError } from '../situation/admit.ts'
+import { advising } from '../situation/advising.ts'
 import { classifyLeaderless } from '../situation/classify-deployment.ts'
 import { beyondCanary } from '../situation/classify-plan.ts'
 import { rethrowInvariant } from '../../base/assert.ts'
@@ -57,9 +57,7 @@ export interface DeployResult {
 /** Unless the run is dry, resolves only when the hosts match the file and the cluster is healthy. A repeat continues. */
 export function deploy(request: DeployRequest, ports: DeploymentPorts): Promise<DeployResult> {
   const intent = intentOf('deploy', request)
-  return advising(intent, () => runDeploy(intent, request, ports)).catch((error: unknown) => {
-    throw withoutRevokedHosts(request.directory, error)
-  })
+  return advising(intent, () => runDeploy(intent, request, ports))
 }
 
 async function runDeploy(

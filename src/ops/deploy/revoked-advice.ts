@@ -1,18 +1,16 @@
-/** The advice of `deploy` about hosts with revoked keys. Rule: such a host is to be replaced, and never brought back. */
+/** The advice about hosts with revoked keys. Rule: such a host is to be replaced, and never brought back. */
 import { join } from 'node:path'
 import { readConfigText } from '../../config/config-text.ts'
 import type { Option, Step } from '../../health/advice/next-step.ts'
+import type { Asked } from '../../health/advice/options.ts'
 import { hostsOf, parseDeployment } from '../deployment/deployment.ts'
 import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
 import { AdvisedError } from '../situation/admit.ts'
 import { isRevokedHost } from './host-keys.ts'
 
-/** Returns `error` itself unless its advice is to bring back a revoked host. */
-export function withoutRevokedHosts(directory: string, error: unknown): unknown {
-  if (!(error instanceof AdvisedError)) return error
+export function withoutRevokedHosts(asked: Asked, error: AdvisedError): AdvisedError {
   const { code, fact, advice, cause, outcome } = error
-  const changed = advice.options.map((option) => replacingRevoked(directory, option))
-  if (changed.every((option, at) => option === advice.options[at])) return error
+  const changed = advice.options.flatMap((option) => replacingRevoked(asked, option) ?? [])
   // A row may already offer the replacement, for a host that is lost.
   const texts = changed.map(({ steps }) => JSON.stringify(steps))
   const options = changed.filter(({ steps }, at) => texts.indexOf(JSON.stringify(steps)) === at)
@@ -28,7 +26,8 @@ export function leftOutWarning(directory: string, host: string): string | undefi
   return `warning: ${host} was left out, and its key is revoked. Put a new host in its place in ${path}, and deploy again.`
 }
 
-function replacingRevoked(directory: string, option: Option): Option {
+/** `undefined` if the option has nothing left to repair, and the command would ignore an edit of the directory's file. */
+function replacingRevoked({ verb, directory }: Asked, option: Option): Option | undefined {
   const revoked = option.steps
     .flatMap((step) => (step.type === 'repair' && step.what === 'power' ? step.hosts : []))
     .filter((host) => isRevokedHost(directory, host))
@@ -38,5 +37,7 @@ function replacingRevoked(directory: string, option: Option): Option {
     const hosts = step.hosts.filter((host) => !revoked.includes(host))
     return hosts.length === 0 ? [] : [{ ...step, hosts }]
   })
-  return { ...option, steps: [{ type: 'edit', what: 'hosts', remove: revoked, add: [] }, ...rest] }
+  if (verb === 'deploy' || verb === 'restore')
+    return { ...option, steps: [{ type: 'edit', what: 'hosts', remove: revoked, add: [] }, ...rest] }
+  return rest.some(({ type }) => type === 'repair') ? { ...option, steps: rest } : undefined
 }

@@ -69,6 +69,7 @@ export function remainingSteps(
   return [
     `One command installs the program and runs all numbered steps: ${server} deploy ${localPath(out)}`,
     'To follow the steps with your own tooling, first install Node.js and the dledger package on each host.',
+    `The steps describe the first deployment, and do not follow later edits of ${DEPLOYMENT_FILE}.`,
     `Each host must accept TCP ports ${opened.join(', ')} from the others.`,
     classicNote(set),
     ...streamNotes(set, 'mqtt', { open: 'TCP or WebSocket', secure: 'TLS or secure WebSocket' }),

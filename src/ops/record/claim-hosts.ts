@@ -38,7 +38,7 @@ import {
   withFile,
 } from './deployment-record.ts'
 import { type FormerHosts, formerHostsOf, movedMounts } from './find-moves.ts'
-import { RecordKeeper } from './record-keeper.ts'
+import { RecordKeeper, saveRecord } from './record-keeper.ts'
 import { probe, type Refusal } from '../probe.ts'
 import { withDiskShares } from '../deploy/disk-shares.ts'
 import type { Flags } from '../../health/advice/next-step.ts'
@@ -149,6 +149,9 @@ export async function claimHosts(
     )
     for (const line of unfinishedNotes(known)) ports.operator.note(line)
 
+    // With a record, a later edit of the file cannot be mistaken for an older copy, even if this command is refused.
+    if (scope.appliesFile && locked && applied && isCurrent && directory.saved === undefined)
+      saveRecord(directory.path, applied)
     const saves = scope.appliesFile || (isCurrent && directory.saved !== undefined)
     const options = { ...ports, agent, held, required, directory: saves ? directory.path : undefined }
     return {

@@ -21,7 +21,8 @@ import { checkSameDeployment, readLocal } from './pull-directory.ts'
 import { hostSecrets, writeAdministratorFiles } from './pull-secrets.ts'
 import { findDeployment, type Found } from './pull-survey.ts'
 import { withDiskShares } from '../deploy/disk-shares.ts'
-import { advising, intentOf } from '../situation/admit.ts'
+import { intentOf } from '../situation/admit.ts'
+import { advising } from '../situation/advising.ts'
 import { knownRevoked, recordRevoked, refusing } from '../deploy/revoked-files.ts'
 
 export interface PullRequest {

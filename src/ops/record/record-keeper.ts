@@ -52,7 +52,7 @@ export class RecordKeeper {
     this.#record = record
     this.#hasWritten = true
     const text = recordText(record)
-    if (directory !== undefined) replaceFile(join(directory, RECORD_FILE), text, 0o600)
+    if (directory !== undefined) saveRecord(directory, record)
     const behind = [...this.#held].flatMap(([host, held]) => (held === text ? [] : [host]))
     await onAll(behind, async (host) => {
       try {
@@ -74,6 +74,10 @@ export class RecordKeeper {
   setUnfinished(operations: DeploymentRecord['unfinished']): Promise<void> {
     return this.update(({ unfinished }) => ({ unfinished: { ...unfinished, ...operations } }))
   }
+}
+
+export function saveRecord(directory: string, record: DeploymentRecord): void {
+  replaceFile(join(directory, RECORD_FILE), recordText(record), 0o600)
 }
 
 /** Drops the keys whose value is `undefined`. */

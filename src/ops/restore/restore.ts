@@ -38,13 +38,13 @@ import { disable, provided } from '../../health/advice/options.ts'
 import {
   admit,
   adviceText,
-  advising,
   failure,
   type Intent,
   intentOf,
   StalledError,
   unfinished as unfinishedError,
 } from '../situation/admit.ts'
+import { advising } from '../situation/advising.ts'
 import { classifyLeaderless } from '../situation/classify-deployment.ts'
 import { classifyUnits } from '../situation/classify-hosts.ts'
 import { unitsOf } from '../situation/places.ts'

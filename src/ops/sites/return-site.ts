@@ -18,6 +18,7 @@ import {
   type Surveyed,
 } from './site-members.ts'
 import { lostAfter, type Survivor } from './survivor.ts'
+import { withoutRevokedHosts } from '../deploy/revoked-advice.ts'
 import { type AdvisedError, failure, type Intent, intentOf, reject } from '../situation/admit.ts'
 import { withoutSuccessor, withUnrelatedClusters } from '../situation/classify-sites.ts'
 
@@ -188,7 +189,7 @@ export function unfinishedReturn(
   const absent = [...new Set(groups.flatMap((group) => group.absent.map(({ host }) => host)))]
   if (absent.length === 0) return undefined
   const fact = `the return is unfinished on ${absent.join(', ')}`
-  return failure(intentOf('return', { directory }), new BrokerError('INCOMPLETE', fact), [
-    { progress: { is: 'unreturned', fact, absent } },
-  ])
+  const intent = intentOf('return', { directory })
+  const situation = { progress: { is: 'unreturned', fact, absent } } as const
+  return withoutRevokedHosts(intent, failure(intent, new BrokerError('INCOMPLETE', fact), [situation]))
 }

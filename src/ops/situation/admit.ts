@@ -83,17 +83,6 @@ export function unfinished(operation: string, cause: unknown): BrokerError {
   return new BrokerError('INCOMPLETE', `${messageOf(cause)}\n${operation} is unfinished.`, { cause })
 }
 
-/** Gives a command's failures their advice. A wrong input has none: its message names what to correct. */
-export async function advising<Result>(intent: Intent, run: () => Promise<Result>): Promise<Result> {
-  try {
-    return await run()
-  } catch (error) {
-    if (error instanceof StalledError) throw failure(intent, error, [error.situation])
-    const isAtWork = error instanceof BrokerError && ['INCOMPLETE', 'TIMEOUT'].includes(error.code)
-    throw isAtWork && !(error instanceof AdvisedError) ? failure(intent, error) : error
-  }
-}
-
 /** Refuses an input that is wrong in any state of the deployment, such as a certificate. */
 export function refuseInput(reason: string): never {
   throw new BrokerError('ILLEGAL_OPERATION', `nothing was changed: ${reason}`)

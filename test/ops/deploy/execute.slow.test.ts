@@ -5,7 +5,8 @@ import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
 import { execute } from '../../../src/ops/deploy/execute.ts'
 import { down, peersOf, up } from '../../cli/made-up.ts'
 import { deploymentOf } from './deployment-model.ts'
-import { advising, intentOf } from '../../../src/ops/situation/admit.ts'
+import { intentOf } from '../../../src/ops/situation/admit.ts'
+import { advising } from '../../../src/ops/situation/advising.ts'
 
 const GROUP = 'broker-0'
 const setOf = (hosts: string) => {

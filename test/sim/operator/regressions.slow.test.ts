@@ -37,6 +37,15 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'one site',
     ['in conf remove the name servers; deploy conf; killed before b: delete namesrv.yaml'],
   ],
+  [
+    'an advised edit in a directory of 0.3.0 is not taken for an older copy',
+    'leftover journal of 0.3.0',
+    [
+      'in copy add g1; deploy copy; power cut before b: enable',
+      'replace the disk of a,c',
+      'in conf add g1; deploy conf --without-host b',
+    ],
+  ],
   ['a recovery accepts silent members', 'one site', ['power off a,b', 'recover conf --host c']],
   [
     'a restore onto new hosts stops at old hosts that reject ssh',

@@ -277,6 +277,29 @@ test.each([
   for (const next of stepsOf(advice.options[0], command)) await succeed(world, next)
 })
 
+test('restore advises to replace a revoked host, and not to bring it back', async () => {
+  const world = await deployed('revoke conf --target a')
+  const { advice, command } = await checkedStep(world, 'restore conf --from /backups')
+  expect(advice.options.flatMap(({ steps }) => steps).filter(({ type }) => type === 'repair')).toEqual([])
+  for (const next of stepsOf(advice.options[0], command)) await succeed(world, next)
+  expect(writersIn(world)).toHaveLength(1)
+})
+
+test.each([
+  ['f', 'power off a,b,c,e; failover conf --to west', ['e']],
+  ['a', 'power off b,c; failover conf --to west; power on b,c; return conf', []],
+])('a site command does not advise to bring back the revoked host %s: %s', async (target, steps, off) => {
+  const sites = { east: ['a', 'b', 'c'], west: ['d', 'e', 'f'] }
+  const world = await deployedOn({ sites }, [`revoke conf --target ${target}`])
+  const [first, second] = steps.split(/; (?=power on)/)
+  if (second !== undefined) await succeed(world, first)
+  const { advice } = await checkedStep(world, second ?? first)
+  const repairs = advice.options.flatMap((option) => option.steps).filter(({ type }) => type === 'repair')
+  expect([...new Set(repairs.flatMap(({ hosts }) => hosts))]).toEqual(off)
+  // The site commands follow the hosts' file, so an edit before their repeat would have no effect.
+  expect(advice.options[0].steps.map(({ type }) => type)).not.toContain('edit')
+})
+
 test('a revoked host whose name is put back is not contacted until its retired certificates are deleted', async () => {
   const world = await deployed('revoke conf --target a')
   const stolen = keysOn(world.hosts['a'])

@@ -111,7 +111,7 @@ test('the commands reach a ledger of the other group', async () => {
   await ledgerCli('append', 'far', 'first', 'second')
   expect(await ledgerCli('read', 'far')).toMatch(/first.*second/s)
   expect(await ledgerCli('trim', 'far', '2')).toContain('begins at 2')
-  expect(await ledgerCli('status', 'far')).toContain('in broker group broker-b: 1 entries (2 to 2)')
+  expect(await ledgerCli('status', 'far')).toContain('in broker group broker-b: 1 entry (2 to 2)')
   expect(await resultOf('Read', { ledger: 'far', fromIndex: 1 })).toBe('INDEX_OUT_OF_RANGE')
   expect(await resultOf('Read', { ledger: 'absent' })).toBe('LEDGER_NOT_FOUND')
   const conditional = { ledger: 'far', entries: entriesOf('late'), expectedLastIndex: 1 }
