@@ -6,7 +6,7 @@ import { checkClientId } from '../../base/text/request-rules.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
 import type { LeaseTerms } from '../lease/leases.ts'
 import { CLASSIC_LOCKS_MAX } from '../machine/classic/classic-group.ts'
-import type { GroupId, QueueNumber } from '../machine/commands.ts'
+import type { QueueNumber } from '../machine/commands.ts'
 import type { GroupView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { type ClassicContext, proposeClassic } from './classic-context.ts'
@@ -17,22 +17,21 @@ const LOCK_LEASE: LeaseTerms = { ttlMs: 60_000, slackMs: 2_000 }
 
 export class QueueLocks {
   readonly #context: ClassicContext
-  /** The last step of each group. Steps run one at a time, so each decides on what the one before has written. */
-  readonly #steps = new Map<GroupId, Promise<unknown>>()
+  /**
+   * The last step of each group, by its name. Steps run one at a time, so each decides on what the one before has written.
+   * They run in the order of their arrival: a renewal that took effect after its client's unlock would block the queue.
+   */
+  readonly #steps = new Map<string, Promise<unknown>>()
 
   constructor(context: ClassicContext) {
     this.#context = context
   }
 
   async lock(request: LockRequest): Promise<readonly QueueName[]> {
-    const { log, names, protocols, leases } = this.#context
+    const { leases } = this.#context
     const clientId = this.#holderOf(request)
     requireValid(request)
-    // A deposed leader must not renew a lock that its successor may grant to another client.
-    await readBarrier(log)
-    const group = await names.contact(request.group, null)
-    await protocols.admitClassic(group)
-    return this.#inTurn(group, async () => {
+    return this.#inTurn(request.group, this.#admit(request.group), async (group) => {
       const holderOf = (queue: QueueNumber): string | undefined => group.classic?.locks.get(queue)
       const granted = [...this.#known(request)].filter(
         ([queue]) => this.#isHolder(request, holderOf(queue) ?? clientId) || this.#isExpired(group, queue),
@@ -51,12 +50,11 @@ export class QueueLocks {
 
   async unlock(request: LockRequest): Promise<void> {
     requireValid(request)
-    await readBarrier(this.#context.log)
-    const group = this.#context.view.group(request.group)
-    if (group === undefined) return
-    await this.#inTurn(group, () => {
+    await this.#inTurn(request.group, readBarrier(this.#context.log), async () => {
+      const group = this.#context.view.group(request.group)
+      if (group === undefined) return
       const isOwn = (queue: QueueNumber): boolean => this.#isHolder(request, group.classic?.locks.get(queue))
-      return this.#set(group, '', [...this.#known(request).keys()].filter(isOwn))
+      await this.#set(group, '', [...this.#known(request).keys()].filter(isOwn))
     })
   }
 
@@ -64,7 +62,16 @@ export class QueueLocks {
   async expire(group: GroupView): Promise<void> {
     const expired = (): QueueNumber[] =>
       [...(group.classic?.locks.keys() ?? [])].filter((queue) => this.#isExpired(group, queue))
-    if (expired().length > 0) await this.#inTurn(group, () => this.#set(group, '', expired()))
+    if (expired().length > 0) await this.#inTurn(group.name, undefined, () => this.#set(group, '', expired()))
+  }
+
+  async #admit(name: string): Promise<GroupView> {
+    const { log, names, protocols } = this.#context
+    // A deposed leader must not renew a lock that its successor may grant to another client.
+    await readBarrier(log)
+    const group = await names.contact(name, null)
+    await protocols.admitClassic(group)
+    return group
   }
 
   #isExpired(group: GroupView, queue: QueueNumber): boolean {
@@ -96,13 +103,18 @@ export class QueueLocks {
       await proposeClassic(this.#context, { type: 'setLocks', groupId, clientId, queues })
   }
 
-  async #inTurn<T>({ id }: GroupView, step: () => Promise<T>): Promise<T> {
-    const turn = (this.#steps.get(id) ?? Promise.resolve()).then(step, step)
-    this.#steps.set(id, turn)
+  /** Runs `step` with the result of `prepared`, which proceeds while the earlier steps run. */
+  async #inTurn<Input, Result>(
+    name: string,
+    prepared: Input | Promise<Input>,
+    step: (input: Input) => Promise<Result>,
+  ): Promise<Result> {
+    const turn = Promise.allSettled([this.#steps.get(name), prepared]).then(async () => step(await prepared))
+    this.#steps.set(name, turn)
     try {
       return await turn
     } finally {
-      if (this.#steps.get(id) === turn) this.#steps.delete(id)
+      if (this.#steps.get(name) === turn) this.#steps.delete(name)
     }
   }
 }

@@ -1,5 +1,6 @@
 /** LOCK_BATCH_MQ and UNLOCK_BATCH_MQ: the queue locks of orderly consumers. */
 import { onGroup, onTopic, type Permission } from '../../../auth/permission.ts'
+import { wouldCreateGroup } from '../../../broker/api/catalog.ts'
 import type { QueueName } from '../../../broker/api/delivery.ts'
 import type { Broker } from '../../../broker/api/lifecycle.ts'
 import { requireMayUseGroup } from '../../../messaging/classic/context.ts'
@@ -30,7 +31,8 @@ export function lockHandlers({ broker }: ConsumerContext): Handler[] {
 
 async function lock(broker: Broker, call: Call, command: Command): Promise<Reply> {
   const { consumerGroup: group, clientId, mqSet } = lockRequestOf(command)
-  await requireMayUseGroup(broker, call, group)
+  // A renewal must not wait here, because a later unlock would overtake it.
+  if (wouldCreateGroup(broker.machine, call, group)) await requireMayUseGroup(broker, call, group)
   const queues = mqSet.map((one) => queueOf(broker, one))
   const granted = await broker.classic.lock({ group, clientId, user: call.principal?.name, queues })
   const keys = new Set(granted.map(({ topic, queueId }) => `${queueId}/${topic}`))

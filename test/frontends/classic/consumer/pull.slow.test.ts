@@ -343,6 +343,23 @@ test('a queue is locked for one client until that client unlocks it', async () =
   expect(JSON.parse(await ask(RequestCode.LOCK_BATCH_MQ, 'b'))).toEqual({ lockOKMQSet: mqSet })
 })
 
+// A client renews its locks on one thread while it shuts down on another.
+test.each([
+  ['a renewal and then an unlock leave the queue free', ['LOCK_BATCH_MQ', 'UNLOCK_BATCH_MQ'], 1],
+  ['an unlock and then a lock leave the queue locked', ['UNLOCK_BATCH_MQ', 'LOCK_BATCH_MQ'], 0],
+] as const)('%s, even if they arrive together', async (_, names, grantedCount) => {
+  const group = await withMessages()
+  const mqSet = [{ topic: 't', brokerName: 'b', queueId: 0 }]
+  const request = (code: number, clientId: string) => ({
+    code,
+    body: encodeFastjson({ consumerGroup: 'g', clientId, mqSet }),
+  })
+  await group.ask(request(RequestCode.LOCK_BATCH_MQ, 'a'))
+  await group.sim.finish(Promise.all(names.map((name) => group.begin(request(RequestCode[name], 'a')))))
+  const reply = await group.ask(request(RequestCode.LOCK_BATCH_MQ, 'b'))
+  expect(JSON.parse(reply.body.toString()).lockOKMQSet).toHaveLength(grantedCount)
+})
+
 test('a reply to a lock request names only the queues that were granted', async () => {
   const group = await withMessages()
   const mqSet = ['t', 'missing'].map((topic) => ({ topic, brokerName: 'b', queueId: 0 }))

@@ -48,7 +48,7 @@ public final class SpringAgent {
   @RocketMQMessageListener(topic = "${topic}", consumerGroup = "${group}", tlsEnable = "${tls}", selectorExpression = "${expression}", selectorType = SelectorType.SQL92)
   public static class Sql extends Listener {}
 
-  @RocketMQMessageListener(topic = "${topic}", consumerGroup = "${group}", tlsEnable = "${tls}", consumeMode = ConsumeMode.ORDERLY)
+  @RocketMQMessageListener(topic = "${topic}", consumerGroup = "${group}", tlsEnable = "${tls}", selectorExpression = "${expression}", consumeMode = ConsumeMode.ORDERLY)
   public static class Orderly extends Listener {}
 
   @RocketMQMessageListener(topic = "${topic}", consumerGroup = "${group}", tlsEnable = "${tls}", messageModel = MessageModel.BROADCASTING)
