@@ -362,11 +362,10 @@ async function awaitGroups(
       if (obstacle === undefined) continue
       const { text, situation } = typeof obstacle === 'string' ? { text: obstacle, situation: {} } : obstacle
       execution.waiting(text)
-      const { cluster } =
-        all
-          .flatMap(({ findings }) => findings.map(situationOf))
-          .find((one) => one?.cluster?.is === 'unjoined') ?? {}
-      return new StalledError('TIMEOUT', `${failure}: ${text}`, { ...situation, cluster })
+      const reported = all.flatMap(({ findings }) => findings.map(situationOf))
+      const { cluster } = reported.find((one) => one?.cluster?.is === 'unjoined') ?? {}
+      const { lineage } = reported.find((one) => one?.lineage?.is === 'superseded') ?? {}
+      return new StalledError('TIMEOUT', `${failure}: ${text}`, { lineage, ...situation, cluster })
     }
     return all.filter(({ group }) => names.includes(group))
   }

@@ -46,6 +46,14 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'in conf add g1; deploy conf --without-host b',
     ],
   ],
+  [
+    'a deploy that waits for a superseded member advises the return of its site',
+    'two healthy sites',
+    [
+      'renumber a,b,c,d,e,f; in conf replace a,b,c,d,e,f with a2,b2,c2,d2,e2,f2; deploy conf; power cut before f2: unmark dledger-broker',
+      'replace the disk of b2,c2',
+    ],
+  ],
   ['a recovery accepts silent members', 'one site', ['power off a,b', 'recover conf --host c']],
   [
     'a restore onto new hosts stops at old hosts that reject ssh',
