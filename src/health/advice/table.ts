@@ -134,7 +134,7 @@ export const TABLE: readonly Row[] = [
   {
     code: 'restore-unfinished',
     when: { journal: 'restore' },
-    refuses: DEPLOY,
+    refuses: ['deploy', 'return'],
     next: ({ restore }, { directory }) => [option(server('restore', directory, restore))],
   },
   {

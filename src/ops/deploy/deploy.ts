@@ -1,10 +1,10 @@
 /** Compares `deployment.yaml` with the hosts, reports the plan and carries it out. */
 import { BrokerError } from '../../base/errors.ts'
 import { clusterText } from '../record/own-record.ts'
-import { type Claim, claimHosts } from '../record/claim-hosts.ts'
+import { claimHosts } from '../record/claim-hosts.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
 import { observeMoves } from '../record/find-moves.ts'
-import { journalFlags, unfinishedRestore } from '../restore/restore-journal.ts'
+import { classifyJournal } from '../restore/classify-journal.ts'
 import { apply, recordOf } from './apply-plan.ts'
 import { confirmPlan } from './confirm-plan.ts'
 import {
@@ -17,7 +17,7 @@ import {
 } from './deploy-run.ts'
 import { withoutReplaced } from './deployed-cluster.ts'
 import type { DeploymentPorts } from './deployment-ports.ts'
-import { openDeployment, type OpenedDeployment, scopeOf } from './open-deployment.ts'
+import { openDeployment, scopeOf } from './open-deployment.ts'
 import { type CanaryResult, canaryResult } from './plan/canary.ts'
 import { confirmMarks, type DescribedMark, describedMarks, reportMarks } from './plan/plan-marks.ts'
 import { changedLines, stepText } from './plan/plan-text.ts'
@@ -25,7 +25,6 @@ import type { Plan } from './plan/plan.ts'
 import type { Facts, Step } from './plan/steps.ts'
 import { observeDeployment, prepare } from './prepare-plan.ts'
 import { checkHostsOf } from './release/check-hosts.ts'
-import type { Situation } from '../../health/advice/situation.ts'
 import { admit, failure, type Intent, intentOf, StalledError } from '../situation/admit.ts'
 import { advising } from '../situation/advising.ts'
 import { classifyLeaderless } from '../situation/classify-deployment.ts'
@@ -117,17 +116,6 @@ export async function hasSteps(after: Omit<Run, 'request'>): Promise<boolean> {
   }
   const { steps } = await prepare(run, await observe(run))
   return steps.length > 0
-}
-
-/** The groups of an unfinished restore may have both old and restored members. */
-function classifyJournal({ directory, absentHosts }: OpenedDeployment, { keeper, facts }: Claim): Situation {
-  const journal = unfinishedRestore(directory, keeper.record?.unfinished.restore, facts)
-  if (journal === undefined) return {}
-  const restore = {
-    ...journalFlags(journal),
-    ...(absentHosts.length > 0 && { 'without-host': absentHosts.join(',') }),
-  }
-  return { journal: { is: 'restore', fact: 'a restore is unfinished', restore } }
 }
 
 /** Observes the deployment again, because a missing leader explains a failure better than the step that has met it. */

@@ -35,6 +35,7 @@ import { type GroupReturn, type ReturnRequest, returnSite } from './return-site.
 import type { GroupEvidence, SiteMember, SiteMembers } from './site-members.ts'
 import { type Refusal, refusalsIn } from '../probe.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
+import { classifyJournal } from '../restore/classify-journal.ts'
 import { admit, type Intent, intentOf, reject, unfinished } from '../situation/admit.ts'
 import { advising } from '../situation/advising.ts'
 import { classifyRefusals } from '../situation/classify-hosts.ts'
@@ -253,6 +254,7 @@ async function openDeployed(
   } as const
   const claim = await claimHosts(opened, { trustDirectory }, scope, ports)
   try {
+    if (intent.verb === 'return') admit(intent, classifyJournal(opened, claim))
     const deployment = withInstalledGroups(claim.deployment, claim.facts)
     const places = deployment.sets.flatMap((set) =>
       set.groups

@@ -176,7 +176,16 @@ function planGroup(
     plan = planFailover(surveys, epoch, { always: renews })
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
-    return (evidence) => withoutLog(evidence, request.to, factOf(error.message), absent)
+    const lacksSites = surveys.some(
+      ({ details: { members } }) => members.length > 0 && members.every(({ site }) => site === undefined),
+    )
+    return ({ view, member }) =>
+      withoutLog(
+        { view: lacksSites ? { ...view, lacksSites } : view, member },
+        request.to,
+        factOf(error.message),
+        absent,
+      )
   }
   const source = surveys.find(({ id }) => id === plan.failover?.sourceId)
   const isRenewal = renews && (hasLeader || canElectLeader(surveys))

@@ -72,7 +72,7 @@ export function withoutLog(
   const empty = own.flatMap(({ host, state }) => (state === 'empty' ? host : []))
   const other = view.places.find(({ site, state }) => site !== to && state === 'unseen')?.site
   const known = failovers.filter((flags) => flags['to'] !== to)
-  const guessed = other === undefined ? [] : [{ to: other }]
+  const guessed = other === undefined || view.lacksSites === true ? [] : [{ to: other }]
   return {
     quorum: { is: 'lost', fact, absent, empty, restore, failovers: known.length > 0 ? known : guessed },
   }

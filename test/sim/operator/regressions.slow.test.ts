@@ -54,6 +54,25 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'replace the disk of b2,c2',
     ],
   ],
+  [
+    'a return waits for an unfinished restore',
+    'two sites of 0.3.0',
+    [
+      'restore conf --from /backups --without-site east; power cut before e: start the restored g1',
+      'return copy',
+    ],
+  ],
+  [
+    'no failover is advised to a site that a restore has left out',
+    'two sites',
+    [
+      'restore conf --from /backups --without-site east',
+      'in conf replace c with g; deploy conf',
+      'in conf replace b,g with h,i; deploy conf',
+      'replace the disk of d,e',
+      'failover conf --to west while h,i refuse busy',
+    ],
+  ],
   ['a recovery accepts silent members', 'one site', ['power off a,b', 'recover conf --host c']],
   [
     'a restore onto new hosts stops at old hosts that reject ssh',
