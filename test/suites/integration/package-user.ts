@@ -35,8 +35,15 @@ if (!(refused instanceof DledgerError)) throw new Error('a number was sent')
 await client.close()
 `
 
-/** Runs dev, produce, consume, the metrics, the console and a program in `project`, which depends on the package, with HTTP proxies set. */
-export async function expectUsable(installed: InstalledPackage, project: string): Promise<void> {
+/**
+ * Runs dev, produce, consume, the metrics, the console and a program in `project`, which depends on the package, with HTTP proxies set.
+ * `cliCommand` is how the hints must name the CLI.
+ */
+export async function expectUsable(
+  installed: InstalledPackage,
+  project: string,
+  cliCommand: string = 'dledger-cli',
+): Promise<void> {
   await compileApp(project)
   const proxy = await countingProxy()
   const cwd = publicDirectory()
@@ -65,7 +72,7 @@ export async function expectUsable(installed: InstalledPackage, project: string)
     stream.on('data', (chunk: Buffer) => (output += chunk.toString()))
   try {
     await expect.poll(() => output, { timeout: RUN_MS_MAX }).toMatch(/Ctrl-C stops|^error/m)
-    expect(output).toContain('  dledger-cli produce hello')
+    expect(output).toContain(`  ${cliCommand} produce hello`)
     expect(output).not.toMatch(CHECKOUT_COMMAND)
     expect(output).not.toContain('Warning:')
     expect(await cli('produce', 'hello', 'first message')).toMatch(/^Sent to hello/)

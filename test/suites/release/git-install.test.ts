@@ -19,5 +19,9 @@ test('an installation from a Git repository runs dev, produce, consume and the c
     `git+${pathToFileURL(await unbuiltClone(directory)).href}`,
   )
   const modules = join(project, 'node_modules')
-  await expectUsable(installation(project, join(modules, '.bin'), join(modules, 'dledger')), project)
+  await expectUsable(
+    installation(project, join(modules, '.bin'), join(modules, 'dledger')),
+    project,
+    'npx dledger-cli',
+  )
 }, 900_000)
