@@ -121,8 +121,6 @@ function sharedCampaigns(seed) {
       part('cli-groups', 1800, `CLI_GROUPS=2 ${LTS} ${VITEST} integration $(grep -l cli-cluster.ts test/suites/integration/*.test.ts)`),
       part('jepsen-failovers', 1800, `${JEPSEN} --ci --seed 1 --rate 40 --sites 2 --workload failover --once --nemesis site-failover,site-failover-split,site-failover,site-switch`),
       part('jepsen-stores', 1800, `${JEPSEN} --ci --seed ${seed} --time 180 --rate 100 --workload store,store-elected --once --nemesis ${LEADER_FAULTS},kill-leader,kill-follower,pause-follower,transfer-leader,power-cut-all`),
-      part('classic', 3000, `${INTEROP} --classic --old`),
-      part('classic-groups', 1800, `${INTEROP} --classic --groups 2 --auth --tls on`),
       part('mqtt', 900, `.ci/with-tools mqtt ${INTEROP} --mqtt --client node,mosquitto,python,java`),
       part('programs', 3600, `.ci/with-tools programs ${LTS} ${VITEST} programs`),
       part('guest', 3600, `.ci/with-tools guest test/suites/guest/isolate.sh ${VITEST} guest`),
@@ -152,6 +150,9 @@ function exclusiveCampaigns(seed) {
     part('jepsen-restores', 1800, `${JEPSEN} groups --seed 2 --rate 100 --once --nemesis restore-group,restore-all,add-group`),
     part('jepsen-switches', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 2 --workload ${PROTOCOLS} --once --nemesis ${'site-switch,'.repeat(6)}site-switch-crash,site-switch-crash`),
     part('jepsen-three-sites', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 3 --workload ${PROTOCOLS} --once`),
+    // A classic client closes its connection if a rebalance waits 1 s for an answer, which fails its other calls.
+    part('classic', 3000, `${INTEROP} --classic --old`),
+    part('classic-groups', 1800, `${INTEROP} --classic --groups 2 --auth --tls on`),
     // At the default rate, five clients at once can saturate two cores, and sends then time out with or without a failover.
     part('interop', 3600, `${INTEROP} --seconds 20 --rate 30`),
     // Six members and five clients saturate two cores, so the latency between groups is judged in a part of its own.
