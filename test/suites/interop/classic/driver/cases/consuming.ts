@@ -9,7 +9,7 @@ const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC'
 const PROMPT_MS_MAX = 15_000
 /** Clients store their offsets every 5 s, the first time 10 s after they start. */
 const OFFSETS_STORED_MS = 16_000
-/** The Go client before 2.1.2 does not unlock its queues when it stops, so its successor waits until the locks expire. */
+/** The Go client does not unlock a queue that it gives up in a rebalance, so the next consumer waits until the lock expires. */
 const LOCK_EXPIRY_MS = 60_000
 
 export const CONSUMING: readonly Case[] = [
@@ -183,7 +183,7 @@ export const CONSUMING: readonly Case[] = [
         await old.stop()
         const arrived = (): number =>
           refunds.filter((one) => next.received.some(({ body }) => body === one)).length
-        const lockMs = kind === 'orderly' && s.client.name === 'go-old' ? LOCK_EXPIRY_MS : 0
+        const lockMs = kind === 'orderly' && s.client.name.startsWith('go') ? LOCK_EXPIRY_MS : 0
         await until(lockMs + WAIT_MS_MAX, () => arrived() === refunds.length)
         must(arrived() === refunds.length, `${arrived()} of ${refunds.length} refunds arrived`)
       },
