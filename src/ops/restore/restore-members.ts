@@ -1,6 +1,7 @@
 /** Replaces the data of the members with verified backups, and starts them. A repeat skips the restored members. */
 import { PassThrough } from 'node:stream'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import type { MemberIdentity } from '../deploy/observe.ts'
 import { onAll } from '../hosts/hosts.ts'
@@ -76,7 +77,8 @@ async function restoreMember(job: Job, host: string, { agent, source }: RestoreP
 async function startGroup({ set, group, plan, restoredHosts }: Job, agent: HostAgent): Promise<void> {
   const restoredOn = async (host: string): Promise<[string, MemberIdentity]> => {
     const identity = (await agent.observe(set, host)).identities.get(group.name)
-    if (identity?.clusterId === plan.clusterId) return [host, identity]
+    // A `member recover` since the last run has continued the restored cluster under a later id.
+    if (identity !== undefined && rootOf(identity.clusterId) === plan.clusterId) return [host, identity]
     throw new BrokerError('INCOMPLETE', `${host}: the member of ${group.name} has lost its restored data`)
   }
   const identities = new Map(await onAll(restoredHosts, restoredOn))

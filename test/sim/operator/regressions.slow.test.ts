@@ -73,6 +73,15 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'failover conf --to west while h,i refuse busy',
     ],
   ],
+  [
+    'a restore ends although one of its members has been recovered since',
+    'one site',
+    [
+      'restore conf --from /backups; killed before c: start the restored g0',
+      'power off a,b',
+      'on c run systemctl stop dledger-broker; recover conf --host c --config /etc/dledger/member.yaml --accept-data-loss',
+    ],
+  ],
   ['a recovery accepts silent members', 'one site', ['power off a,b', 'recover conf --host c']],
   [
     'a restore onto new hosts stops at old hosts that reject ssh',
