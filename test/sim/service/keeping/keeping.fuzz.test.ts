@@ -160,3 +160,14 @@ test('a deletion covers a copy that is proposed at the same time', { timeout: 12
   const without = ['crash', 'powerCut', 'transfer', 'pop', 'filters', 'latest', 'topicRecreation']
   expect((await runServiceSeed(drawKeepingSettings(2696, without))).failure).toBeNull()
 })
+
+test('a reader that pops goes on once its former filter has ended', { timeout: 120_000 }, async () => {
+  const failure = await failureOf(1, async (scene, topic, at) => {
+    const reader = await scene.createGroup('monitor', { protocol: 'pop' })
+    await scene.drain(reader, topic)
+    scene.changeFilter(reader, 'odd')
+    await scene.send(topic, at, 4)
+    await scene.drain(reader, topic)
+  })
+  expect(failure).toBeNull()
+})

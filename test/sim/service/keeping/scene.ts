@@ -1,6 +1,7 @@
 /** The actions of clients, the operator and time in the keeping ring. Each reports to the oracle what it has observed. */
 import { assert, broken } from '../../../../src/base/assert.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
+import { LEADER_GRACE_MS } from '../../../../src/base/limits.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
 import { SUBSCRIPTIONS_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { CreateSubscriptionResponse } from '../../../../src/rpc/generated/admin-types.ts'
@@ -32,6 +33,8 @@ const RETRY_MS = 300
 const LIMIT_MS = 60_000
 /** The broker groups reconnect, and each runs a retention round. */
 const CATCH_UP_MS = 25_000
+/** A leader ends the filters of stopped consumers in rounds. */
+const FILTER_ROUND_MS = 5_000
 
 export class Scene {
   readonly cluster: Cluster
@@ -45,6 +48,8 @@ export class Scene {
   isWhole = true
   /** The readers that have messages whose invisible time has not ended. */
   readonly #holding = new Set<Reader>()
+  /** The readers for which a leader may count another filter as running, which delays them at a message that it matches. */
+  readonly #mayStall = new Set<Reader>()
 
   constructor(cluster: Cluster, prng: Prng) {
     this.cluster = cluster
@@ -91,6 +96,8 @@ export class Scene {
     await this.#admin('CreateGroup', { name, start, attemptsMax: 1000 })
     const reader = { name, protocol, filter, start, createdMs: await this.#timeBetweenSends() }
     this.readers.add(reader)
+    // A format level without subscriptions records no filter, so the next leader assumes that every message is wanted.
+    if (!this.isUpgraded && filter !== '*') this.#mayStall.add(reader)
     return reader
   }
 
@@ -169,10 +176,12 @@ export class Scene {
     for (const at of groups) {
       const brokerGroup = at.cluster.group
       this.cluster.tally.add('reached: kept message drained', topic.owedTo(reader.name, brokerGroup).length)
+      const endMs = this.cluster.nowMs + (this.#mayStall.has(reader) ? LEADER_GRACE_MS + FILTER_ROUND_MS : 0)
       for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX; ) {
         if ((await this.poll(reader, topic, at, { waitMs: emptyPolls * 300 })) > 0) continue
         if (topic.owedTo(reader.name, brokerGroup).length === 0) break
-        emptyPolls++
+        if (this.cluster.nowMs < endMs) await this.cluster.sleep(FILTER_ROUND_MS)
+        else emptyPolls++
       }
       topic.drained(reader.name, brokerGroup)
     }
@@ -180,6 +189,7 @@ export class Scene {
 
   changeFilter(reader: Reader, filter: Filter): void {
     this.cluster.note(`${reader.name} changes its filter to ${filter}`)
+    if (reader.filter !== filter) this.#mayStall.add(reader)
     reader.filter = filter
     for (const topic of this.topics) topic.filterChanged(reader.name, filter)
   }
