@@ -1,7 +1,6 @@
 /** The actions of clients, the operator and time in the keeping ring. Each reports to the oracle what it has observed. */
 import { assert, broken } from '../../../../src/base/assert.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
-import { LEADER_GRACE_MS } from '../../../../src/base/limits.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
 import { SUBSCRIPTIONS_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { CreateSubscriptionResponse } from '../../../../src/rpc/generated/admin-types.ts'
@@ -35,6 +34,8 @@ const LIMIT_MS = 60_000
 const CATCH_UP_MS = 25_000
 /** A leader ends the filters of stopped consumers in rounds. */
 const FILTER_ROUND_MS = 5_000
+/** The manual's longest time for which a silent consumer counts, plus a round in each of two broker groups. */
+const FORMER_FILTER_MS = 90_000 + 2 * FILTER_ROUND_MS
 
 export class Scene {
   readonly cluster: Cluster
@@ -176,7 +177,7 @@ export class Scene {
     for (const at of groups) {
       const brokerGroup = at.cluster.group
       this.cluster.tally.add('reached: kept message drained', topic.owedTo(reader.name, brokerGroup).length)
-      const endMs = this.cluster.nowMs + (this.#mayStall.has(reader) ? LEADER_GRACE_MS + FILTER_ROUND_MS : 0)
+      const endMs = this.cluster.nowMs + (this.#mayStall.has(reader) ? FORMER_FILTER_MS : 0)
       for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX; ) {
         if ((await this.poll(reader, topic, at, { waitMs: emptyPolls * 300 })) > 0) continue
         if (topic.owedTo(reader.name, brokerGroup).length === 0) break
