@@ -115,6 +115,8 @@ export interface ServiceSettings {
   readonly subscriptions?: SubscriptionPlan
   /** Only in the network ring. */
   readonly hasNetworkFaults?: boolean
+  /** Replaces that of `RAFT_TIMES` in members with a peer transport. */
+  readonly heartbeatTicks?: number
   /** Only in the client ring. */
   readonly hasPublicClients?: boolean
   /** Only in the diagnosis ring. */

@@ -16,5 +16,6 @@ test.each([
   ['a member stays unready when a heartbeat passes its bad link without a keepalive', 91059],
   ['a member is ready only briefly while the verdict on its link is under way', 91028],
 ])('%s', { timeout: 120_000 }, async (_, seed) => {
-  expect((await runServiceSeed(drawNetworkSettings(seed))).failure).toBeNull()
+  // These seeds were found with a heartbeat in every second tick.
+  expect((await runServiceSeed({ ...drawNetworkSettings(seed), heartbeatTicks: 2 })).failure).toBeNull()
 })

@@ -101,7 +101,7 @@ export class NetworkRun {
     await this.#workstation.call(hosts, 'Admin', 'CreateTopic', topic)
   }
 
-  /** Every interface is too slow for the load, so no other leader would do better. A round trip stays below the election timeout. */
+  /** Every interface is too slow for the load, so no other leader would do better. A round trip stays below 375 ms. */
   async #slowEverywhere(): Promise<void> {
     const [{ hosts }, term] = [this.#world, this.#term]
     const bytesPerSecond = SENT_BYTES_PER_SECOND * this.#prng.pick([1, 1.25, 1.5])

@@ -29,5 +29,7 @@ export function drawNetworkSettings(seed: number, without: readonly string[] = [
     upgradeMs: 0,
     priorities: new Map(seed % 2 === 0 ? [[nodeId(1), 1]] : []),
     hasNetworkFaults: true,
+    // The default interval of 75 ms. A longer one lowers the round trip at which a leader loses its quorum.
+    heartbeatTicks: 1,
   }
 }

@@ -136,7 +136,11 @@ function configOf({ cluster, id, listed, peer, client, name }: Host): BrokerConf
     listen: { peer, client },
     dataFolder: `/simulated/${name}`,
     nameServers: [],
-    raft: { ...RAFT_TIMES, priorities: Object.fromEntries(cluster.settings.priorities ?? []) },
+    raft: {
+      ...RAFT_TIMES,
+      heartbeatTicks: cluster.settings.heartbeatTicks ?? RAFT_TIMES.heartbeatTicks,
+      priorities: Object.fromEntries(cluster.settings.priorities ?? []),
+    },
     log: { ...defaults.log, segmentBytes: LOG_SHAPE.segmentBytes, diskReserveBytes: DISK_RESERVE_BYTES },
     retention: cluster.settings.retention,
     transactions: { ...defaults.transactions, checkIntervalMs: 2000, checksMax: 1000 },
