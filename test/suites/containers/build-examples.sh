@@ -8,11 +8,11 @@ cd "$(dirname "$0")/../../../examples/testing"
 
 go test -C go -c -o "$built/orders.test"
 
-[ -d "$built/python" ] || micromamba create --yes --quiet --prefix "$built/python" --channel conda-forge python=3.13 pip
+[ -d "$built/python" ] || micromamba create --yes --quiet --prefix "$built/python" --channel conda-forge python=3.15 pip
 "$built/python/bin/python" -m pip install --quiet --no-compile --requirement python/requirements.txt
 
 [ -d "$built/jre" ] || jlink --add-modules java.se,jdk.unsupported,jdk.net,jdk.management,jdk.compiler,jdk.zipfs --output "$built/jre"
 rm -rf "$built/java"
 cp -r java "$built"
 mvn --batch-mode --quiet --file "$built/java" test-compile dependency:copy-dependencies \
-  dependency:copy -Dartifact=org.junit.platform:junit-platform-console-standalone:1.13.4
+  dependency:copy -Dartifact=org.junit.platform:junit-platform-console-standalone:6.1.3

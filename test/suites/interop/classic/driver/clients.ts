@@ -61,7 +61,7 @@ export const CLIENTS: readonly Client[] = [
   ),
   java(
     'spring',
-    'rocketmq-spring-boot-starter 2.3.4',
+    'rocketmq-spring-boot-starter 2.3.6',
     ['SpringAgent', 'Messages'],
     ['messaging', 'native', 'acl', 'tls'],
   ),

@@ -8,7 +8,7 @@
     <dependency>
       <groupId>com.google.code.gson</groupId>
       <artifactId>gson</artifactId>
-      <version>2.9.0</version>
+      <version>2.15.0</version>
     </dependency>
   </dependencies>
   <profiles>
@@ -43,7 +43,7 @@
         <dependency>
           <groupId>org.apache.rocketmq</groupId>
           <artifactId>rocketmq-spring-boot-starter</artifactId>
-          <version>2.3.4</version>
+          <version>2.3.6</version>
         </dependency>
       </dependencies>
     </profile>

@@ -18,8 +18,8 @@ export interface Client extends Program {
 
 export const JAVA_CLIENTS: readonly Client[] = [
   java('joram', 'JORAM 1.0 with Qpid JMS 1.16.0', join('jms', 'joram'), 'Joram'),
-  java('qpid', 'Qpid JMS 2.10.0', join('jms', 'qpid'), 'cases.Main'),
-  java('spring', 'Spring 6.2.11 with Qpid JMS 2.10.0', SPRING_EXAMPLE, 'Orders'),
+  java('qpid', 'Qpid JMS 2.11.0', join('jms', 'qpid'), 'cases.Main'),
+  java('spring', 'Spring 7.1.1 with Qpid JMS 2.11.0', SPRING_EXAMPLE, 'Orders'),
 ]
 
 export interface JavaRun {

@@ -4,7 +4,7 @@
   <artifactId>artemis</artifactId>
   <version>1</version>
   <dependencies>
-    <dependency><groupId>org.apache.artemis</groupId><artifactId>artemis-server</artifactId><version>2.57.0</version></dependency>
-    <dependency><groupId>org.apache.artemis</groupId><artifactId>artemis-amqp-protocol</artifactId><version>2.57.0</version></dependency>
+    <dependency><groupId>org.apache.artemis</groupId><artifactId>artemis-server</artifactId><version>2.58.0</version></dependency>
+    <dependency><groupId>org.apache.artemis</groupId><artifactId>artemis-amqp-protocol</artifactId><version>2.58.0</version></dependency>
   </dependencies>
 </project>
