@@ -9,7 +9,7 @@ import { median, printTable, short } from './report.ts'
 const AT_ONCE = 20
 
 await withOptions({ seconds: 1, rounds: 11 }, async ({ folder, rounds, out }) => {
-  // Node 20 parses extra certificates at every start, which would flatter the ratio.
+  // Loading extra certificates at every start would flatter the ratio.
   const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined, TMPDIR: folder }
   const start = (): Promise<Ephemeral> => startEphemeral(['--topic', 'orders'], env)
   const referenceMs: number[] = []

@@ -9,11 +9,10 @@ if (['broker', 'namesrv', 'dev-member'].includes(process.argv[2])) {
     if (process.listenerCount('SIGHUP') === 1)
       setTimeout(() => process.kill(process.pid, 'SIGHUP'), 200).unref()
   })
-  // V8's memory reducer discards optimized code when the load pauses, so `IdleRelease` replaces it. Node 20 can only
-  // postpone the reducer (by 24 days), and only before the heap has grown.
-  const major = Number.parseInt(process.versions.node, 10)
-  const flag = major >= 22 ? '--memory-reducer-gc-count=0' : '--gc-memory-reducer-start-delay-ms=2147483647'
-  if (major >= 20) require('node:v8').setFlagsFromString(flag)
+  // V8's memory reducer discards optimized code when the load pauses, so `IdleRelease` replaces it. An
+  // unsupported Node would complain of the flag.
+  if (require('./node-version.cjs').nodeFault() === '')
+    require('node:v8').setFlagsFromString('--memory-reducer-gc-count=0')
 }
 
 process.env.UV_THREADPOOL_SIZE = process.env.UV_THREADPOOL_SIZE || '16'

@@ -1,5 +1,5 @@
 /**
- * Runs a CommonJS bundle with V8's code cache. Node 20 has no such cache, and that of later versions checks no owner.
+ * Runs a CommonJS bundle with V8's code cache. Node's own compile cache checks no owner.
  *
  * The cache is not reproducible, so no package includes it. `broker` and `namesrv` use none, because they change V8's
  * flags after their code has loaded, and V8 accepts code only under the flags with which it was saved.

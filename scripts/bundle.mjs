@@ -20,7 +20,7 @@ import { constantImports } from './constant-imports.mjs'
 import { licenses } from './licenses.mjs'
 
 /** No process needs these packages to start. */
-const EXTERNAL = /^(?:aws4|dns-packet|https-proxy-agent|lz4-napi|ws|zstddec)(?:\/|$)/
+const EXTERNAL = /^(?:aws4|dns-packet|https-proxy-agent|lz4-napi|ws)(?:\/|$)/
 
 /** Many commands use these small modules, each of which would be a chunk. */
 const HELPERS = /[/\\](?:shell-word|byte-text|suggest|whole-option|duration-option|ops[/\\]format)\.js$/
@@ -100,6 +100,7 @@ for (const name of ['dledger', 'dledger-cli']) {
   writeFileSync(entry, `import './${name}.cjs'\n`)
   rmSync(`${entry}.map`, { force: true })
 }
+await bundle('reflect', 'reflect-metadata', 'cjs')
 await bundle('x509', '@peculiar/x509', 'cjs')
 await bundle('fault-script', join(dir, 'dev/fault-script.js'), 'esm', { out: join(dir, 'dev') })
 const testing = join(dist, 'testing')

@@ -1,7 +1,7 @@
 /**
  * `npm run mutate`: sets the project up and runs the tests against a sample of generated bugs (test/tools/mutate/run.ts).
  *
- * The project does not use StrykerJS. Version 10 needs Node 22. Version 9 cannot check types with TypeScript 7, cannot
+ * The project does not use StrykerJS. Its version 9 cannot check types with TypeScript 7, cannot
  * draw a sample, and adds 158 packages. The cost is that test/tools/mutate/worker.ts depends on two internals of vitest.
  */
 import { join } from 'node:path'

@@ -46,7 +46,8 @@ function shortened({ fields, oneofs = {}, nested, ...rest }) {
   }
 }
 
-function shortField({ type, id, ...rest }) {
+/** The codecs do not use the name that a field has in its .proto file. */
+function shortField({ type, id, protoName: _protoName, ...rest }) {
   if (isOptional(rest)) return [type, id, 'optional']
   return Object.keys(rest).length === 0 ? [type, id] : [type, id, rest]
 }

@@ -22,15 +22,14 @@ jobs:
           # The upgrade tests build the commits of releases.json.
           fetch-depth: 0
           persist-credentials: false
-      # `npm test` runs on the oldest supported Node. .ci/with-tools installs the newest one with micromamba.
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
       # Network namespaces and disk images need root.
       - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" .ci/run
       - if: failure()

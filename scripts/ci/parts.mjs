@@ -15,7 +15,6 @@
 
 /** Real processes run on the newest long-term release of Node. All else runs on the host's Node. */
 const LTS = '.ci/with-tools node26'
-const RECOMMENDED_NODES = [22, 24, 26]
 const MUTANT_SHARDS = 2
 const LAB_SHARDS = 4
 /** A part in the background can get almost no CPU time for an hour, as beside the lab. */
@@ -132,8 +131,6 @@ function sharedCampaigns(seed) {
       part('migration', 1200, `${LTS} ${VITEST} migration`),
       part('differential', 1800, `${LTS} ${VITEST} differential`),
       part('tutorials', 3600, `.ci/with-tools http ${LTS} ${VITEST} tutorials`),
-      ...RECOMMENDED_NODES.map((major) =>
-        part(`node${major}`, 600, `.ci/with-tools node${major} npx vitest run test/suites/release/node.test.ts test/broker/message/compression.slow.test.ts`)),
     ]),
   ]
 }

@@ -1,7 +1,6 @@
 /**
- * A lightweight `AbortController` and `AbortSignal`, for calls that are created thousands of times a second. In Node 20
- * an `AbortSignal` takes 4 µs to create and survives minor collections, so signals fill the heap until a full
- * collection pauses the process.
+ * A lightweight `AbortController` and `AbortSignal`, for calls that are created thousands of times a second. It has
+ * none of the event machinery of `EventTarget`.
  */
 
 /** The subset of `AbortSignal` that callees use. */
@@ -14,7 +13,7 @@ export interface Signal {
   removeEventListener(type: 'abort', listener: () => void): void
 }
 
-/** Keeps no listeners, so any number of calls can share it. Node 20 warns of a leak at the eleventh listener of an `AbortSignal`. */
+/** Keeps no listeners, so any number of calls can share it. */
 export const NEVER_ABORTED: Signal = {
   aborted: false,
   reason: undefined,

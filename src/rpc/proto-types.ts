@@ -6,6 +6,7 @@ import protobuf from 'protobufjs/light.js'
 import { broken } from '../base/assert.ts'
 import { SERVICE_DEFINITIONS, TYPE_DEFINITIONS } from './generated/definitions.ts'
 import { nameOneofs } from './named-oneofs.ts'
+import { keepLastValues } from './unmerged-fields.ts'
 
 /** A type, and the full names of the top-level types to which it refers. */
 type TypeDefinition = readonly [type: ShortType, ...uses: string[]]
@@ -39,7 +40,10 @@ export function typeOf(typeName: string): protobuf.Type {
   if (!created.has(typeName)) {
     const added = add(typeName)
     root.resolveAll()
-    for (const type of added) nameOneofs(type)
+    for (const type of added) {
+      keepLastValues(type)
+      nameOneofs(type)
+    }
   }
   const type = created.get(typeName)
   return type instanceof protobuf.Type ? type : broken('the type is a message', { typeName })

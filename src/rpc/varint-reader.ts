@@ -1,10 +1,22 @@
 /**
- * The reader of every decoded message. The library's own assumes that a 32-bit varint longer than five bytes has ten. A
- * producer may pad one to any length, and its message is stored as it came.
+ * The reader of every decoded message. It accepts two things that the library's own refuses, because a message is stored
+ * as it came: tags and lengths that the producer has padded, and text that is not UTF-8.
  */
 import protobuf from 'protobufjs/light.js'
 
 export class VarintReader extends protobuf.BufferReader {
+  override tag(): number {
+    return this.uint32()
+  }
+
+  override size(): number {
+    return this.uint32()
+  }
+
+  override stringVerify(): string {
+    return this.string()
+  }
+
   override uint32(): number {
     let value = 0
     for (let shift = 0; shift < 64 && this.pos < this.len; shift += 7) {

@@ -4,6 +4,7 @@
  */
 import { fileURLToPath } from 'node:url'
 import { Worker } from 'node:worker_threads'
+import { messageOf } from '../base/errors.ts'
 import type { DevSettings } from './dev-process.ts'
 import type { TestCluster } from './test-cluster.ts'
 import type { WorkerReply, WorkerRequest } from './worker.ts'
@@ -27,7 +28,9 @@ export class WorkerCalls {
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name)))
     this.#worker = new Worker(WORKER_PATH, { workerData: settings, env, execArgv: [] })
     this.#worker.on('message', (reply: WorkerReply) => this.#settle(reply))
-    this.#worker.on('error', (error) => this.#end(`the thread of the test broker failed: ${error.message}`))
+    this.#worker.on('error', (error) =>
+      this.#end(`the thread of the test broker failed: ${messageOf(error)}`),
+    )
   }
 
   async call<Method extends keyof TestCluster>(

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Place, selectPage } from '../../src/admin/list-page.ts'
 import { countingScheduler } from '../support/scheduler.ts'
@@ -12,7 +12,7 @@ test('the pages together have each match once, the heaviest first and then by ke
     isMatch: fc.boolean(),
   })
   const rows = fc.uniqueArray(row, { selector: ({ key }) => key, maxLength: 30, size: 'max' })
-  const property = fc.asyncProperty(rows, fc.integer({ min: 1, max: 7 }), async (all, limit) => {
+  const property = fc.property(rows, fc.integer({ min: 1, max: 7 }), async (all, limit) => {
     const expected = all
       .filter(({ isMatch }) => isMatch)
       .sort((one, other) => other.weight - one.weight || (one.key < other.key ? -1 : 1))

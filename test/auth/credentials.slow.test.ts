@@ -1,6 +1,6 @@
 /** The signature and Basic parsers, and the bound on replay. */
 import { createHmac } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { credentialsOf } from '../../src/auth/credentials.ts'
 import { AccessRefusal } from '../../src/auth/refusal.ts'
@@ -77,7 +77,7 @@ test('Basic needs TLS and the whole secret', () => {
   }
 })
 
-test('no header throws, is quoted in a refusal, or proves a secret without its signature', () => {
+test('no header throws, is quoted in a refusal, or proves a secret without its signature', async () => {
   const tokens = fc.constantFrom(
     'MQv2-HMAC-SHA1 ',
     'Basic ',
@@ -95,7 +95,7 @@ test('no header throws, is quoted in a refusal, or proves a secret without its s
     unit: fc.oneof(tokens, tokens, fc.string({ unit: 'binary', maxLength: 3 })),
     maxLength: 12,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(headers, fc.oneof(fc.constant(TIME), headers), fc.boolean(), (authorization, time, isTls) => {
       const parsed = credentialsOf(authorization, time, isTls)
       expect(
@@ -106,9 +106,9 @@ test('no header throws, is quoted in a refusal, or proves a secret without its s
   )
 })
 
-test('an edited header proves the secret only while it has the whole signature, and an edited time never does', () => {
+test('an edited header proves the secret only while it has the whole signature, and an edited time never does', async () => {
   const valid = header('ann', hex(TIME))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(valid.length), fc.nat(3), fc.string({ maxLength: 2 }), (at, cut, inserted) => {
       const edit = (text: string, start: number): string =>
         text.slice(0, start) + inserted + text.slice(start + cut)

@@ -1,5 +1,5 @@
 /** The decision on MQTT names and filters. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { coversFilter, overlapsFilter } from '../../src/auth/mqtt-policy.ts'
 import { onEvery, onGroup, onMqtt, onTopic } from '../../src/auth/permission.ts'
@@ -126,8 +126,8 @@ const resources = fc
   .map((parts) => parts.join(''))
   .filter((name) => name !== '' && !name.endsWith('+*'))
 
-test('cover and overlap agree with a comparison of all names', () => {
-  fc.assert(
+test('cover and overlap agree with a comparison of all names', async () => {
+  await fc.assert(
     fc.property(filters, resources, (filter, resource) => {
       const selector = parseSelector(`Mqtt:${resource}`)
       const names = namesOf(filter)
@@ -140,7 +140,7 @@ test('cover and overlap agree with a comparison of all names', () => {
   )
 })
 
-test('a filter is allowed only if each name that it matches is', () => {
+test('a filter is allowed only if each name that it matches is', async () => {
   const entry = fc
     .tuple(
       fc.constantFrom('', '', '!'),
@@ -149,7 +149,7 @@ test('a filter is allowed only if each name that it matches is', () => {
     )
     .map(([decision, type, name]) => entryOf(`${decision}Sub ${type}:${name}`))
   let allowedCount = 0
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(entry, { maxLength: 4 }), filters, (entries, filter) => {
       const may = (text: string): boolean => grants(entries, 'main', onMqtt(text, 'c', 'Sub'))
       if (!may(filter)) return

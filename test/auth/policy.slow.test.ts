@@ -1,5 +1,5 @@
 /** The decision on policy entries and source addresses. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   onCluster,
@@ -84,8 +84,8 @@ const permissions = fc
   .tuple(fc.constantFrom(onTopic, onGroup), names, actions)
   .map(([on, name, action]) => on(name, action))
 
-test('order does not matter, an allow never takes away, and a deny never adds and overrides its own allow', () => {
-  fc.assert(
+test('order does not matter, an allow never takes away, and a deny never adds and overrides its own allow', async () => {
+  await fc.assert(
     fc.property(policies, allows, permissions, (policy, more, permission) => {
       const before = decide(policy, permission)
       expect(decide(policy.toReversed(), permission)).toBe(before)
@@ -97,8 +97,8 @@ test('order does not matter, an allow never takes away, and a deny never adds an
   )
 })
 
-test('a permission on every topic and every group implies it on any one topic', () => {
-  fc.assert(
+test('a permission on every topic and every group implies it on any one topic', async () => {
+  await fc.assert(
     fc.property(policies, names, actions, (policy, name, action) => {
       const hasAll = decide(policy, onEvery('Topic', action)) && decide(policy, onEvery('Group', action))
       expect(!hasAll || decide(policy, onTopic(name, action))).toBe(true)
@@ -107,7 +107,7 @@ test('a permission on every topic and every group implies it on any one topic', 
   )
 })
 
-test('any text is refused as a resource, or is one that survives printing', () => {
+test('any text is refused as a resource, or is one that survives printing', async () => {
   const texts = fc.string({
     unit: fc.oneof(
       fc.constantFrom('Topic', 'Any', 'cluster', ':', '*', '%', ' ', ','),
@@ -115,7 +115,7 @@ test('any text is refused as a resource, or is one that survives printing', () =
     ),
     maxLength: 5,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(texts, selectors), (text) => {
       let selector: ReturnType<typeof parseSelector>
       try {
@@ -144,10 +144,10 @@ test.each([
   expect(entriesFor([entryOf(`Pub * ${source}`)], hostOf(peer)).length === 1).toBe(expected)
 })
 
-test('an IPv4 block contains exactly the addresses with its prefix', () => {
+test('an IPv4 block contains exactly the addresses with its prefix', async () => {
   const dotted = (address: number): string =>
     [24, 16, 8, 0].map((shift) => (address >>> shift) & 255).join('.')
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer(),
       fc.integer({ min: 0, max: 31 }),
@@ -161,9 +161,9 @@ test('an IPv4 block contains exactly the addresses with its prefix', () => {
   )
 })
 
-test('a source or an address that does not parse keeps a deny and drops an allow', () => {
+test('a source or an address that does not parse keeps a deny and drops an allow', async () => {
   const texts = fc.string({ unit: fc.constantFrom('1', '255', '256', '.', ':', '::', '/', 'f', '-') })
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const deny = entryOf(`!Pub * ${text}/999`)
       expect(entriesFor([entryOf(`Pub * ${text}/999`), deny], '10.0.0.1')).toEqual([deny])

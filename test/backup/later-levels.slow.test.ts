@@ -2,7 +2,7 @@
 import { createReadStream, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { BackupDirectory } from '../../src/backup/backup-directory.ts'
 import { type Continuation, copyCommitted } from '../../src/backup/backup-online.ts'
@@ -207,7 +207,7 @@ describe('the CLI of 1.0.0', () => {
   test('can load any rows once they are wrapped, and they unwrap unchanged', async () => {
     const manifest = await verifyBackup(sourceFor(UNSTATED)(undefined))
     const row = fc.tuple(fc.uint8Array(), fc.uint8Array({ maxLength: 3_000, size: 'max' }))
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(fc.array(row, { maxLength: 3 }), { maxLength: 3 }),
       async (batches) => {
         const wrapper = new RowWrapper(manifest, NEWEST_LEVEL + 5)

@@ -6,7 +6,7 @@ import { BytesError, getUint64, Reader, setUint64, viewOf, Writer } from '../../
 
 const whole64 = fc.maxSafeNat()
 
-test('what is written is read again, and nothing is left', () => {
+test('what is written is read again, and nothing is left', async () => {
   const values = fc.tuple(
     fc.nat(0xff),
     fc.nat(0xffff),
@@ -15,7 +15,7 @@ test('what is written is read again, and nothing is left', () => {
     fc.string({ unit: 'grapheme' }),
     fc.uint8Array(),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(values, ([a, b, c, d, text, bytes]) => {
       const writer = new Writer(1)
         .uint8(a)
@@ -36,8 +36,8 @@ test('what is written is read again, and nothing is left', () => {
   )
 })
 
-test('keys of 64-bit numbers sort as the numbers do', () => {
-  fc.assert(
+test('keys of 64-bit numbers sort as the numbers do', async () => {
+  await fc.assert(
     fc.property(whole64, whole64, (a, b) => {
       const [left, right] = [a, b].map((value) => Buffer.from(new Writer().uint64(value).done()))
       expect(Buffer.compare(left ?? Buffer.alloc(0), right ?? Buffer.alloc(0))).toBe(Math.sign(a - b))

@@ -9,17 +9,17 @@ test('is the CRC-32 of zlib', () => {
   expect(crc32(new Uint8Array())).toBe(0)
 })
 
-test('goes on from the bytes before', () => {
-  fc.assert(
+test('goes on from the bytes before', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), fc.uint8Array(), (a, b) => {
       expect(crc32(b, crc32(a))).toBe(crc32(Uint8Array.from([...a, ...b])))
     }),
   )
 })
 
-test('equals zlib for short and long inputs and any seed', () => {
+test('equals zlib for short and long inputs and any seed', async () => {
   const inputs = fc.uint8Array({ maxLength: 130, size: 'max' })
-  fc.assert(
+  await fc.assert(
     fc.property(inputs, fc.integer({ min: 0, max: 0xffff_ffff }), (bytes, seed) => {
       expect(crc32(bytes, seed)).toBe(zlibCrc32(bytes, seed))
     }),

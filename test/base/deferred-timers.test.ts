@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { clockWithDeferredTimers } from '../../src/base/deferred-timers.ts'
 import type { Clock } from '../../src/base/ports.ts'
@@ -13,13 +13,13 @@ test('calls in progress share one timer, and leave none behind', () => {
   expect(manual.timers).toBe(0)
 })
 
-test('timers run at the same times as on the plain clock, whenever they are cancelled', () => {
+test('timers run at the same times as on the plain clock, whenever they are cancelled', async () => {
   const step = fc.record({
     ms: fc.nat(2_000),
     cancels: fc.array(fc.nat(20), { maxLength: 2 }),
     pause: fc.nat(400),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const runTimes = (wrap: (clock: Clock) => Clock): number[][] => {
         const manual = new ManualClock()

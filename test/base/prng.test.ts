@@ -9,8 +9,8 @@ test('a seed gives the same numbers for ever', () => {
   expect(draw(new Prng(1), 4)).toEqual([573063952, 3268221502, 703077755, 2308299391])
 })
 
-test('the same seed gives the same numbers and other seeds give others', () => {
-  fc.assert(
+test('the same seed gives the same numbers and other seeds give others', async () => {
+  await fc.assert(
     fc.property(fc.maxSafeNat(), fc.maxSafeNat(), (a, b) => {
       expect(draw(new Prng(a), 8)).toEqual(draw(new Prng(a), 8))
       if (a !== b) expect(draw(new Prng(a), 8)).not.toEqual(draw(new Prng(b), 8))
@@ -18,8 +18,8 @@ test('the same seed gives the same numbers and other seeds give others', () => {
   )
 })
 
-test('numbers keep to their range', () => {
-  fc.assert(
+test('numbers keep to their range', async () => {
+  await fc.assert(
     fc.property(
       fc.maxSafeNat(),
       fc.integer({ min: -1000, max: 1000 }),

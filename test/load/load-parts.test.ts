@@ -10,10 +10,10 @@ import { isAccepted } from '../../src/load/status.ts'
 const shape = { topic: 't', bodyBytes: 1024, salt: '0123456789ABCDEF' }
 
 describe('frames', () => {
-  test('are the same however the bytes are cut', () => {
+  test('are the same however the bytes are cut', async () => {
     const payloads = [Buffer.from('one'), Buffer.alloc(0), Buffer.alloc(300, 'x')]
     const bytes = Buffer.concat(payloads.map((payload) => frame(0, 1, payload)))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: bytes.length }), { maxLength: 8 }), (cuts) => {
         const seen: Buffer[] = []
         const sink = {

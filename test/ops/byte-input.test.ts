@@ -1,6 +1,6 @@
 /** Bytes and lines arrive unaltered and within limits. */
 import { Readable } from 'node:stream'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Input, readAll, readLines } from '../../src/ops/byte-input.ts'
 
@@ -20,7 +20,7 @@ async function collect(groups: AsyncIterable<readonly Buffer[]>, into: string[][
 test('lines lose only their LF or CRLF, wherever the chunks end', async () => {
   const chunks = fc.array(fc.string({ unit: fc.constantFrom('a', '\r', '\n', '\xff'), minLength: 1 }))
   await fc.assert(
-    fc.asyncProperty(chunks, async (texts) => {
+    fc.property(chunks, async (texts) => {
       const expected = texts.join('').split(/\r?\n/)
       if (expected.at(-1) === '') expected.pop()
       expect((await collect(readLines(inputOf(texts.map(bytes)), 1_000))).flat()).toEqual(expected)

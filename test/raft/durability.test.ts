@@ -45,13 +45,13 @@ test('a late completion confirms nothing that was cut, not even when the same en
   expect(disk.durableIndex).toBe(5)
 })
 
-test('what counts as durable is on the disk for good, whatever is cut and completed when', () => {
+test('what counts as durable is on the disk for good, whatever is cut and completed when', async () => {
   const step = fc.oneof(
     fc.record({ type: fc.constant('write' as const), count: fc.integer({ min: 1, max: 4 }) }),
     fc.record({ type: fc.constant('cut' as const), back: fc.integer({ min: 1, max: 5 }) }),
     fc.record({ type: fc.constant('complete' as const), count: fc.constant(1) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const disk = new Durability(logIndex(0), 0)
       /** Memory and disk as lists of unique numbers; a write carries where it cuts and what it appends. */

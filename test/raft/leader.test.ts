@@ -114,8 +114,8 @@ describe('committing', () => {
     expect(toPeer).toMatchObject([{ message: { type: 'append', commitIndex: 2 } }])
   })
 
-  test('follows a majority of any five', () => {
-    fc.assert(
+  test('follows a majority of any five', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 11 }), { minLength: 4, maxLength: 4 }), (acks) => {
         const node = solo({ voters: 5 }).lead()
         node.propose(...Array.from({ length: 10 }, () => 100))

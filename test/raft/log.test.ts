@@ -19,8 +19,8 @@ function logOf(terms: readonly number[], size = 100): Log {
 }
 
 describe('term runs', () => {
-  test('give the term of every entry as a plain list would', () => {
-    fc.assert(
+  test('give the term of every entry as a plain list would', async () => {
+    await fc.assert(
       fc.property(logs, (terms) => {
         const runs = new TermRuns(START, termRuns(terms))
         terms.forEach((entryTerm, at) => expect(runs.termAt(logIndex(at + 1))).toBe(entryTerm))
@@ -30,8 +30,8 @@ describe('term runs', () => {
     )
   })
 
-  test('find the last entry of at most a term as a slow search would', () => {
-    fc.assert(
+  test('find the last entry of at most a term as a slow search would', async () => {
+    await fc.assert(
       fc.property(logs, fc.nat(40), fc.nat(40), (terms, limit, from) => {
         const index = Math.min(from, terms.length)
         let slow = index
@@ -41,8 +41,8 @@ describe('term runs', () => {
     )
   })
 
-  test('that forgot their beginning say the same of the rest as runs that did not', () => {
-    fc.assert(
+  test('that forgot their beginning say the same of the rest as runs that did not', async () => {
+    await fc.assert(
       fc.property(logs, fc.nat(40), fc.nat(40), fc.nat(40), (terms, cut, limit, from) => {
         const base = Math.min(cut, terms.length)
         const [whole, rest] = [new TermRuns(START, termRuns(terms)), new TermRuns(START, termRuns(terms))]
@@ -163,8 +163,8 @@ describe('a log that begins above 1', () => {
 })
 
 describe('a log', () => {
-  test('cut and written again equals one that was written so at once', () => {
-    fc.assert(
+  test('cut and written again equals one that was written so at once', async () => {
+    await fc.assert(
       fc.property(logs, fc.nat(30), fc.nat(3), (terms, cut, more) => {
         const log = logOf(terms)
         const kept = Math.min(cut, terms.length)

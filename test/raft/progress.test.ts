@@ -21,9 +21,9 @@ describe('the window', () => {
     expect(() => window.add(logIndex(3), 1)).toThrow(InvariantError)
   })
 
-  test('counts as a plain list would, whatever is added and freed', () => {
+  test('counts as a plain list would, whatever is added and freed', async () => {
     const step = fc.tuple(fc.boolean(), fc.integer({ min: 1, max: 50 }))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), (steps) => {
         const window = new Inflights(3, 80)
         let list: { last: number; bytes: number }[] = []
@@ -111,9 +111,9 @@ describe('a peer', () => {
     }
   })
 
-  test('match stays below next, whatever happens', () => {
+  test('match stays below next, whatever happens', async () => {
     const step = fc.tuple(fc.constantFrom('sent', 'matched', 'rejected', 'lost'), fc.nat(20), fc.nat(20))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 10 }), fc.array(step), (next, steps) => {
         const progress = progressAt(next)
         for (const [type, a, b] of steps) {

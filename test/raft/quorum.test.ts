@@ -27,8 +27,8 @@ test('any two majorities share a voter', () => {
   expect(() => majorityOf(0)).toThrow(InvariantError)
 })
 
-test('what a majority reached is the largest index that enough voters have, counted one by one', () => {
-  fc.assert(
+test('what a majority reached is the largest index that enough voters have, counted one by one', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 9 }), (reached) => {
       let slow = 0
       for (let index = 0; index <= 20; index++) {
@@ -57,8 +57,8 @@ test('the first answer of a voter stands', () => {
   expect(ballot.tally).toBe('open')
 })
 
-test('an election is lost as soon as the rest cannot make a majority', () => {
-  fc.assert(
+test('an election is lost as soon as the rest cannot make a majority', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.boolean(), { minLength: 1, maxLength: 9 }), fc.nat(9), (votes, given) => {
       const ballot = new Ballot(voters(votes.length))
       const counted = votes.slice(0, given)
@@ -72,8 +72,8 @@ test('an election is lost as soon as the rest cannot make a majority', () => {
 })
 
 describe('a joint configuration', () => {
-  test('has reached what a majority of each set has reached, and learners never count', () => {
-    fc.assert(
+  test('has reached what a majority of each set has reached, and learners never count', async () => {
+    await fc.assert(
       fc.property(
         jointConfigurations,
         fc.array(fc.nat(20), { minLength: 13, maxLength: 13 }),
@@ -87,8 +87,8 @@ describe('a joint configuration', () => {
     )
   })
 
-  test('elects only who wins in both sets, and is lost as soon as one is', () => {
-    fc.assert(
+  test('elects only who wins in both sets, and is lost as soon as one is', async () => {
+    await fc.assert(
       fc.property(
         jointConfigurations,
         fc.array(fc.option(fc.boolean()), { minLength: 13, maxLength: 13 }),
@@ -113,8 +113,8 @@ describe('a joint configuration', () => {
     )
   })
 
-  test('never decides beside either of its sets: any two quorums around a change share a voter', () => {
-    fc.assert(
+  test('never decides beside either of its sets: any two quorums around a change share a voter', async () => {
+    await fc.assert(
       fc.property(
         jointConfigurations,
         fc.array(fc.boolean(), { minLength: 13, maxLength: 13 }),

@@ -248,59 +248,62 @@ const events = fc.array(fc.tuple(fc.nat(99), fc.nat(9999)), {
 })
 
 describe('a group of nodes', () => {
-  test.each([3, 5])('of %i keeps every rule of Raft, whatever is lost, doubled, late or crashed', (count) => {
-    let committed = 0
-    fc.assert(
-      fc.property(events, fc.nat(1000), (happening, seed) => {
-        const group = new Map(nodes(count).map((id) => [id, new SimNode(nodeOptions(id, count))]))
-        const checker = new InvariantChecker(group)
-        const all = [...group.values()]
-        let packets: Packet[] = []
-        const step = (node: SimNode, ...inputs: Parameters<SimNode['step']>[0]): void => {
-          const stepped = node.step(inputs)
-          checker.stepped(node, stepped.ready, stepped.packets)
-          packets.push(...stepped.packets)
-        }
-        for (const node of all) {
-          node.start(logIndex(0), seed + node.id)
-          checker.started(node)
-        }
-        for (const [kind, pick] of happening) {
-          const node = all[pick % count]
-          if (node === undefined) continue
-          if (kind < 55) {
-            // Mostly the oldest packet; now and then any, and now and then it stays, to come again.
-            const packet = packets[kind < 45 ? 0 : pick % Math.max(1, packets.length)]
-            if (kind < 53) packets = packets.filter((other) => other !== packet)
-            const to = packet === undefined ? undefined : group.get(packet.to)
-            if (packet !== undefined && to?.isUp === true && kind !== 52) {
-              step(to, { type: 'message', from: packet.from, message: packet.message })
-            }
-          } else if (kind < 65) {
-            if (node.isUp) step(node, { type: 'tick' })
-          } else if (kind < 88) {
-            const writing = all.find(({ isUp, disk }) => isUp && disk.pendingCount > 0)
-            if (writing !== undefined)
-              step(writing, { type: 'persisted', write: writing.disk.completeNext() })
-          } else if (kind < 97) {
-            if (node.isUp) step(node, { type: 'propose', payloads: [{ size: 100 }, { size: 50 }] })
-          } else if (kind < 98 && node.isUp) {
-            node.stop()
-            node.disk.crash(new Prng(pick))
-            checker.checkMajority()
-          } else if (!node.isUp) {
-            node.start(logIndex(0), pick)
+  test.each([3, 5])(
+    'of %i keeps every rule of Raft, whatever is lost, doubled, late or crashed',
+    async (count) => {
+      let committed = 0
+      await fc.assert(
+        fc.property(events, fc.nat(1000), (happening, seed) => {
+          const group = new Map(nodes(count).map((id) => [id, new SimNode(nodeOptions(id, count))]))
+          const checker = new InvariantChecker(group)
+          const all = [...group.values()]
+          let packets: Packet[] = []
+          const step = (node: SimNode, ...inputs: Parameters<SimNode['step']>[0]): void => {
+            const stepped = node.step(inputs)
+            checker.stepped(node, stepped.ready, stepped.packets)
+            packets.push(...stepped.packets)
+          }
+          for (const node of all) {
+            node.start(logIndex(0), seed + node.id)
             checker.started(node)
           }
-        }
-        checker.checkAll()
-        committed += checker.committedCount
-      }),
-      { numRuns: 60 },
-    )
-    // Otherwise the runs would say nothing.
-    expect(committed).toBeGreaterThan(100)
-  })
+          for (const [kind, pick] of happening) {
+            const node = all[pick % count]
+            if (node === undefined) continue
+            if (kind < 55) {
+              // Mostly the oldest packet; now and then any, and now and then it stays, to come again.
+              const packet = packets[kind < 45 ? 0 : pick % Math.max(1, packets.length)]
+              if (kind < 53) packets = packets.filter((other) => other !== packet)
+              const to = packet === undefined ? undefined : group.get(packet.to)
+              if (packet !== undefined && to?.isUp === true && kind !== 52) {
+                step(to, { type: 'message', from: packet.from, message: packet.message })
+              }
+            } else if (kind < 65) {
+              if (node.isUp) step(node, { type: 'tick' })
+            } else if (kind < 88) {
+              const writing = all.find(({ isUp, disk }) => isUp && disk.pendingCount > 0)
+              if (writing !== undefined)
+                step(writing, { type: 'persisted', write: writing.disk.completeNext() })
+            } else if (kind < 97) {
+              if (node.isUp) step(node, { type: 'propose', payloads: [{ size: 100 }, { size: 50 }] })
+            } else if (kind < 98 && node.isUp) {
+              node.stop()
+              node.disk.crash(new Prng(pick))
+              checker.checkMajority()
+            } else if (!node.isUp) {
+              node.start(logIndex(0), pick)
+              checker.started(node)
+            }
+          }
+          checker.checkAll()
+          committed += checker.committedCount
+        }),
+        { numRuns: 60 },
+      )
+      // Otherwise the runs would say nothing.
+      expect(committed).toBeGreaterThan(100)
+    },
+  )
 })
 
 function nodeOptions(id: ReturnType<typeof nodeId>, count: number) {

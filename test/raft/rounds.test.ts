@@ -2,8 +2,8 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Rounds } from '../../src/raft/rounds.ts'
 
-test('a round is recent as long as it began within the last ticks, however many began between them', () => {
-  fc.assert(
+test('a round is recent as long as it began within the last ticks, however many began between them', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 6 }),
       fc.array(fc.boolean(), { maxLength: 60 }),

@@ -15,6 +15,19 @@ describe('a decoded message', () => {
     expect(systemProperties).not.toHaveProperty('queueOffset')
   })
 
+  test('has only the last of two values of a message field, as in the codecs that read requests directly', () => {
+    const codec = codecOf<Message>('apache.rocketmq.v2.Message')
+    const first = codec.encode({ topic: { name: 'a' }, systemProperties: { bodyDigest: { checksum: 'c' } } })
+    const second = codec.encode({ topic: { resourceNamespace: 'n' }, systemProperties: {} })
+    expect(codec.decode(Buffer.concat([first, second]))).toEqual(codec.decode(second))
+  })
+
+  test('has a replacement character for bytes that are not UTF-8', () => {
+    const codec = codecOf<SystemProperties>('apache.rocketmq.v2.SystemProperties')
+    const bytes = codec.encode({ bornHost: 'a?' })
+    expect(codec.decode(bytes.fill(0xff, bytes.length - 1)).bornHost).toBe('a\ufffd')
+  })
+
   test('keeps optional fields that hold their default', () => {
     const codec = codecOf<SystemProperties>('apache.rocketmq.v2.SystemProperties')
     expect(codec.decode(codec.encode({ tag: '', queueOffset: 0 }))).toMatchObject({ tag: '', queueOffset: 0 })

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdtemp, open, readdir, readFile, readlink, rm } from 'node:fs/promises'
 import { devNull, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { BLOCK_BYTES } from '../../src/base/limits.ts'
 import { DirectWriter } from '../../src/store/direct-writer.ts'
@@ -31,7 +31,7 @@ test('readers see each write at once, as whole blocks and other bytes are writte
   const model = Buffer.alloc(8 * BLOCK_BYTES)
   await file.write([model], 0)
   await fc.assert(
-    fc.asyncProperty(amount, amount, fc.nat(BLOCK_BYTES), async (position, size, cut) => {
+    fc.property(amount, amount, fc.nat(BLOCK_BYTES), async (position, size, cut) => {
       const bytes = randomBytes(size)
       await file.write([bytes.subarray(0, cut), bytes.subarray(cut)], position)
       model.set(bytes, position)

@@ -1,5 +1,5 @@
 /** Arbitrary AMQP values and frame bodies, in the form that the decoder returns. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { DeliveryState, Performative, SaslBody } from '../../src/frontends/amqp/codec/performatives.ts'
 import type { Value } from '../../src/base/amqp/types.ts'
 

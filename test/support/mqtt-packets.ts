@@ -1,5 +1,5 @@
 /** Arbitrary packets of MQTT clients in the form of `mqtt-packet`, and ways to damage and cut their bytes. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Packet } from 'mqtt-packet'
 
 const text = fc.string({ unit: 'binary', maxLength: 12 }).filter((one) => !one.includes('\0'))

@@ -2,7 +2,7 @@
  * Decompresses a body for a consumer whose protocol cannot name the algorithm. The log holds bodies as they were sent.
  * Nothing here throws: a body that is corrupt or too large is delivered as it is, so that it cannot block its queue.
  */
-import { unzipSync } from 'node:zlib'
+import { unzipSync, zstdDecompressSync } from 'node:zlib'
 import { MESSAGE_BODY_BYTES_MAX, RECEIVE_BYTES_MAX } from '../../base/limits.ts'
 
 /** A producer with default settings checks this limit before it compresses. */
@@ -63,7 +63,7 @@ export function gunzipBody(body: Uint8Array, budget?: DecompressionBudget): Uint
   return plain
 }
 
-/** `undefined` if the body is corrupt or too large, or the library does not load here. Libraries load on first use. */
+/** `undefined` if the body is corrupt or too large, or the LZ4 library, which loads on first use, does not load here. */
 export async function decompressBody(
   body: Uint8Array,
   compression: Compression,
@@ -105,10 +105,6 @@ function lz4BoundBytes(frame: Buffer): number {
   return at + 4 + (flags & 0x04 ? 4 : 0) === frame.length ? bound : Number.POSITIVE_INFINITY
 }
 
-async function decodeZstd(body: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined> {
-  const decoder = new (await import('zstddec')).ZSTDDecoder()
-  await decoder.init()
-  // The second argument is the capacity of the output. The library reports an error as an empty result.
-  const plain = decoder.decode(body, bytesMax)
-  return plain.length === 0 ? undefined : plain
+async function decodeZstd(body: Uint8Array, bytesMax: number): Promise<Uint8Array> {
+  return zstdDecompressSync(body, { maxOutputLength: bytesMax, rejectGarbageAfterEnd: true })
 }

@@ -11,7 +11,7 @@ export interface Scope {
   end(): void
 }
 
-/** `AbortSignal.any` is not used, because Node 20 retains its result for as long as a source signal lives. */
+/** Unlike the result of `AbortSignal.any`, a scope releases its sources when it ends, not at a garbage collection. */
 export function scopeOf(...sources: readonly (AbortSignal | undefined)[]): Scope {
   const controller = new AbortController()
   const end = (): void => {

@@ -72,7 +72,7 @@ export class RequestScan {
       this.#count(undefined, visit)
       if (field === undefined) continue
       if (wireType !== field.wireType) {
-        // The decoder ignores wire types, so it would read other fields than this scan does.
+        // The decoder of earlier releases ignores wire types, so it would read other fields than this scan does.
         if (!field.isRepeated || wireType !== WIRE_BYTES)
           throw new WireError(`${field.path} has the wrong wire type`)
         reader.reset(valueStart, valueEnd)

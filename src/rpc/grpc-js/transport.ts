@@ -83,7 +83,8 @@ class GrpcJsTransport implements Transport {
     // TLS has been terminated by the port.
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure())
     this.#http2 = http2ServerOf(this.#server)
-    const dispatch = this.#http2.listeners('stream')[0] ?? broken('grpc-js listens for streams')
+    const dispatch = (this.#http2.listeners('stream')[0] ??
+      broken('grpc-js listens for streams')) as unknown as typeof serve
     const serve = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void => {
       // A reset can arrive in the same read as the headers. grpc-js would throw when it answers such a stream.
       if (stream.destroyed || stream.closed) {

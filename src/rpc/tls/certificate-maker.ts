@@ -47,7 +47,8 @@ export interface SigningRequest {
 
 /** Requests arrive on standard input, because they hold a private key and arguments are visible to other users. */
 const PROGRAM = `
-const x509 = require(process.argv[1])
+require(process.argv[1])
+const x509 = require(process.argv[2])
 serve()
 async function serve() {
   for await (const line of require('node:readline').createInterface(process.stdin))
@@ -136,11 +137,19 @@ export async function signCertificate(request: SigningRequest): Promise<string> 
   return await signer.sign(request)
 }
 
+/** scripts/bundle.mjs writes each library as one file beside the bundled programs. */
+function libraryPath(name: string, bundle: string): string {
+  const bundled = fileURLToPath(new URL(bundle, import.meta.url))
+  return existsSync(bundled) ? bundled : createRequire(import.meta.url).resolve(name)
+}
+
 function startProcess() {
-  // scripts/bundle.mjs writes the library as one file beside the bundled programs.
-  const bundled = fileURLToPath(new URL('x509.cjs', import.meta.url))
-  const library = existsSync(bundled) ? bundled : createRequire(import.meta.url).resolve('@peculiar/x509')
-  const args = ['--input-type=commonjs', '--eval', PROGRAM, library]
+  // The X.509 library needs the polyfill to be loaded first.
+  const libraries = [
+    libraryPath('reflect-metadata', 'reflect.cjs'),
+    libraryPath('@peculiar/x509', 'x509.cjs'),
+  ]
+  const args = ['--input-type=commonjs', '--eval', PROGRAM, ...libraries]
   const running = promisify(execFile)(process.execPath, args, { timeout: SIGNING_MS_MAX })
   const { stdin, stdout } = running.child
   // If the process dies before it reads, its exit status reports the failure.

@@ -17,10 +17,8 @@ import { notAfterMs, renewAtMs, notYetValid, validityFault } from './validity.ts
 
 const USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const
 
-/** The DER object identifiers of RSA with MD5, RSA with SHA-1, and ECDSA with SHA-1. Node 20 does not expose the algorithm. */
-const WEAK_SIGNATURES = ['06092a864886f70d010104', '06092a864886f70d010105', '06072a8648ce3d0401']
-/** Only the version and a serial number of up to 20 bytes precede the signature algorithm (RFC 5280 section 4.1). */
-const SIGNATURE_ALGORITHM_END_MAX = 64
+/** The object identifiers of RSA with MD5, RSA with SHA-1, and ECDSA with SHA-1. */
+const WEAK_SIGNATURES = new Set(['1.2.840.113549.1.1.4', '1.2.840.113549.1.1.5', '1.2.840.10045.4.1'])
 const TOO_WEAK = 'has a signature or a CA key that is too weak'
 
 /** PEM text, ready for `node:tls`. */
@@ -133,9 +131,8 @@ export async function checkTlsFiles(
 }
 
 /** OpenSSL 3.6 loads such a certificate, but clients refuse it. No client verifies the signature of a root. */
-function hasWeakSignature({ raw, subject, issuer }: X509Certificate): boolean {
-  const head = raw.subarray(0, SIGNATURE_ALGORITHM_END_MAX)
-  return subject !== issuer && WEAK_SIGNATURES.some((id) => head.includes(id, 0, 'hex'))
+function hasWeakSignature({ signatureAlgorithmOid, subject, issuer }: X509Certificate): boolean {
+  return subject !== issuer && WEAK_SIGNATURES.has(signatureAlgorithmOid)
 }
 
 /** The subject on one line, in quotes. */

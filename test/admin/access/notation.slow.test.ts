@@ -1,5 +1,5 @@
 /** The parsers of RocketMQ's policy notation, with examples and with arbitrary input. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { entryText } from '../../../src/admin/access/access-admin.ts'
 import { parseEntry } from '../../../src/admin/access/access-changes.ts'
@@ -42,13 +42,13 @@ test.each([
   expect(() => parseSource(text)).toThrow(/^invalid source/)
 })
 
-test('every address is stored in a form that the state machine accepts and that matches that address', () => {
+test('every address is stored in a form that the state machine accepts and that matches that address', async () => {
   const addresses = fc.oneof(
     fc.ipV4(),
     fc.ipV6(),
     fc.ipV4().map((address) => `::ffff:${address}`),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(addresses, fc.option(fc.nat(128)), (address, bits) => {
       const source = bits === null ? address : `${address}/${address.includes(':') ? bits : bits % 33}`
       const entry = parseEntry({ resource: '*', actions: ['All'], sourceIps: [source], decision: '' })
@@ -59,7 +59,7 @@ test('every address is stored in a form that the state machine accepts and that 
   )
 })
 
-test('any text is rejected with a short error, or gives an entry that survives printing and parsing', () => {
+test('any text is rejected with a short error, or gives an entry that survives printing and parsing', async () => {
   const mostly = (...words: string[]): fc.Arbitrary<string> =>
     fc.oneof(
       { weight: 6, arbitrary: fc.constantFrom(...words) },
@@ -78,7 +78,7 @@ test('any text is rejected with a short error, or gives an entry that survives p
     decision: mostly('', 'Allow', 'deny'),
   })
   let accepted = 0
-  fc.assert(
+  await fc.assert(
     fc.property(entries, (text) => {
       let entry: ReturnType<typeof parseEntry>
       try {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { entryText } from '../../../src/admin/access/access-admin.ts'
 import { parseEntry } from '../../../src/admin/access/access-changes.ts'
@@ -28,8 +28,8 @@ function may(account: object, permission: Permission): boolean {
   return type === 'Super' || grants(entries.map(parseEntry), 'c', permission)
 }
 
-test('a user may publish and subscribe where its account could, and nowhere else', () => {
-  fc.assert(
+test('a user may publish and subscribe where its account could, and nowhere else', async () => {
+  await fc.assert(
     fc.property(ACCOUNTS, (account) => {
       const { admin, topicPerms, groupPerms, defaultTopicPerm, defaultGroupPerm } = account
       const had = (list: string[], fallback: string, name: string, word: string): boolean =>
@@ -62,9 +62,9 @@ test('a user may publish and subscribe where its account could, and nowhere else
   )
 })
 
-test('the account that shows a user maps to the same policy', () => {
+test('the account that shows a user maps to the same policy', async () => {
   const policyOf = (account: object) => parsePlainAccount(account).entries.map(parseEntry).map(entryText)
-  fc.assert(
+  await fc.assert(
     fc.property(ACCOUNTS, (account) => {
       const { name, type, unsupported } = parsePlainAccount(account)
       fc.pre(unsupported.length === 0)

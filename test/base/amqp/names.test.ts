@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   addressOfTopic,
@@ -26,12 +26,12 @@ test.each([
   expect(addressOfTopic(topic)).toBe(shown)
 })
 
-test('every address has a legal topic and group, and the address of that topic leads back to it', () => {
+test('every address has a legal topic and group, and the address of that topic leads back to it', async () => {
   const unit = fc.oneof(
     fc.constantFrom('|', '%', '2E', '.', 'a'),
     fc.string({ unit: 'binary', minLength: 1 }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, minLength: 1, maxLength: 40, size: 'max' }), (address) => {
       const topic = checkTopic(topicOfAddress(address))
       expect(topicOfAddress(addressOfTopic(topic))).toBe(topic)

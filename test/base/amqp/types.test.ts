@@ -1,5 +1,5 @@
 /** The reader and the writer of AMQP values, against each other and against rhea. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import rhea from 'rhea'
 import { describe, expect, test } from 'vitest'
 import { NESTING_MAX } from '../../../src/base/amqp/amqp-limits.ts'
@@ -13,8 +13,8 @@ const { types } = rhea
 const read = (digits: string): AmqpReader => new AmqpReader(hex(digits))
 
 describe('values', () => {
-  test('keep their types, also as the elements of a list', () => {
-    fc.assert(
+  test('keep their types, also as the elements of a list', async () => {
+    await fc.assert(
       fc.property(fc.array(values), (written) => {
         const writer = new AmqpWriter(1).list()
         for (const value of written) writer.value(value)
@@ -135,7 +135,7 @@ describe('refusals', () => {
         .skip(),
     ).toThrow('nested')
     expect(() => {
-      for (let reader = nested(NESTING_MAX + 1); reader.hasMore; ) reader = reader.list()
+      for (let reader = nested(NESTING_MAX + 1); reader.hasMore;) reader = reader.list()
     }).toThrow('nested')
     expect(() => new AmqpReader(new Uint8Array(100_000)).skip()).toThrow('nested')
   })

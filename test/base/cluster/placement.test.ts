@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { utf8 } from '../../../src/base/bytes.ts'
 import { hash64 } from '../../../src/base/encoding/hash64.ts'
@@ -11,16 +11,16 @@ test('the owners of keys never change, because format level 7 depends on them', 
   expect(owners.join('')).toMatchInlineSnapshot(`"adaadbccbcadcdaabbbdcdabcbabbbcc"`)
 })
 
-test('a key and its hash have the same owner, in any order of the groups', () => {
-  fc.assert(
+test('a key and its hash have the same owner, in any order of the groups', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (key) => {
       expect(ownerOf(hash64(utf8(key)), GROUPS.toReversed())).toBe(ownerOf(key, GROUPS))
     }),
   )
 })
 
-test('an added group takes keys from the others, and no other key moves', () => {
-  fc.assert(
+test('an added group takes keys from the others, and no other key moves', async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.subarray(GROUPS, { minLength: 1 }), (key, groups) => {
       expect([ownerOf(key, groups), 'added']).toContain(ownerOf(key, [...groups, 'added']))
     }),

@@ -59,8 +59,8 @@ test('fields are stored in the order of their declaration, without names', () =>
   expect([...encoded(SHAPES, value)]).toEqual([3, 1, 0xac, 2, 1, 1, 2, 1, 0, 2, 0xc3, 0xa9, 1, 9, 0])
 })
 
-test('a value comes back from its bytes, and from no shorter or longer ones', () => {
-  fc.assert(
+test('a value comes back from its bytes, and from no shorter or longer ones', async () => {
+  await fc.assert(
     fc.property(shapes, fc.nat(), (value, cut) => {
       const bytes = encoded(SHAPES, value)
       expect(decoded(SHAPES, bytes)).toEqual(value)

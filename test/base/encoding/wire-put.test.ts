@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { fieldBytes, putHead, putNumber, putRange } from '../../../src/base/encoding/wire-put.ts'
 import { WireWriter } from '../../../src/base/encoding/wire-writer.ts'
 
 const edges = fc.constantFrom(0, 1, 64, 65, 127, 128, 16_383, 16_384)
 
-test('fields written in place equal those of a WireWriter', () => {
-  fc.assert(
+test('fields written in place equal those of a WireWriter', async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom(1, 15, 16),
       fc.oneof(edges, fc.maxSafeNat()),

@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Timestamp } from '../../../src/rpc/generated/apache-definition.ts'
 import { WireReader } from '../../../src/base/encoding/wire.ts'
 import { varintBytes, WireWriter, writeMillis } from '../../../src/base/encoding/wire-writer.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 
-test('numbers below 2^53 are read back', () => {
-  fc.assert(
+test('numbers below 2^53 are read back', async () => {
+  await fc.assert(
     fc.property(fc.maxSafeNat(), fc.integer({ min: 1, max: 1000 }), (value, field) => {
       const bytes = new WireWriter(1).number(field, value).done()
       const reader = new WireReader(bytes)
@@ -17,8 +17,8 @@ test('numbers below 2^53 are read back', () => {
   )
 })
 
-test('texts of every length are read back', () => {
-  fc.assert(
+test('texts of every length are read back', async () => {
+  await fc.assert(
     fc.property(
       fc.string({ maxLength: 300, size: 'max' }),
       fc.oneof(fc.constant(''), fc.string({ unit: 'binary', maxLength: 300 })),
@@ -56,8 +56,8 @@ test('milliseconds become seconds and nanoseconds', () => {
   }
 })
 
-test('a nested message is written as its bytes are', () => {
-  fc.assert(
+test('a nested message is written as its bytes are', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200, size: 'max' }), (bytes) => {
       const nested = new WireWriter(1).raw(bytes)
       expect(new WireWriter(1).message(2, nested).done()).toEqual(new WireWriter(1).bytes(2, bytes).done())

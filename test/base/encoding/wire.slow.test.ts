@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isUtf8, WireError, WireReader } from '../../../src/base/encoding/wire.ts'
 
@@ -46,8 +46,8 @@ describe('walking', () => {
     expect(() => fieldsOf(bytes)).toThrow(WireError)
   })
 
-  test('random bytes are walked inside their bounds or refused', () => {
-    fc.assert(
+  test('random bytes are walked inside their bounds or refused', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), fc.nat(64), (bytes, cut) => {
         const end = Math.min(cut, bytes.length)
         const reader = new WireReader(bytes, 0, end)
@@ -67,14 +67,14 @@ describe('walking', () => {
   })
 })
 
-test('UTF-8 is told from other bytes as the platform does', () => {
+test('UTF-8 is told from other bytes as the platform does', async () => {
   const strict = new TextDecoder('utf-8', { fatal: true })
   const pieces = fc.oneof(
     fc.string({ unit: 'binary' }).map((text) => new TextEncoder().encode(text)),
     fc.uint8Array({ maxLength: 6 }),
     fc.uint8Array({ min: 0x80, max: 0xff, maxLength: 4 }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pieces, { maxLength: 3 }), (parts) => {
       const bytes = Uint8Array.from(parts.flatMap((part) => [...part]))
       let expected = true

@@ -2,8 +2,8 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Counter, Histogram } from '../../../src/base/health/metrics.ts'
 
-test('a histogram counts for each bound the values up to it, and all at the end', () => {
-  fc.assert(
+test('a histogram counts for each bound the values up to it, and all at the end', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 30 })), (values) => {
       const histogram = new Histogram([1, 5, 20])
       for (const value of values) histogram.observe(value)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BufferPool } from '../../../src/base/memory/buffer-pool.ts'
 
@@ -57,9 +57,9 @@ test('at most so much waits to be used again, and of the sizes used last', () =>
   expect(found(again(MIB), old)).toBe(3)
 })
 
-test('nobody ever gets memory that somebody holds', () => {
+test('nobody ever gets memory that somebody holds', async () => {
   const step = fc.oneof(fc.integer({ min: 0, max: 3_000 }), fc.record({ release: fc.nat(20) }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 100 }), (steps) => {
       const pool = new BufferPool(5_000)
       const held: Uint8Array[] = []

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { joinLast } from '../../../src/base/memory/coalesce-chunks.ts'
 
-test('chunks keep their bytes and order, and stay few however small they come', () => {
+test('chunks keep their bytes and order, and stay few however small they come', async () => {
   const sizes = fc.array(fc.oneof(fc.nat(3), fc.nat(5000), fc.nat(20_000)), { maxLength: 50 })
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, (lengths) => {
       const chunks: Buffer[] = []
       const all = lengths.map((length, at) => Buffer.alloc(length, at))

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { GatherBuffer } from '../../../src/base/memory/gather-buffer.ts'
 
 const SLAB = 16 * 1024
 
-test('what was added is taken in order, whatever the sizes, and stays as it was', () => {
+test('what was added is taken in order, whatever the sizes, and stays as it was', async () => {
   const sizes = fc.oneof(
     fc.nat(64),
     fc.integer({ min: 4000, max: 4200 }),
@@ -16,7 +16,7 @@ test('what was added is taken in order, whatever the sizes, and stays as it was'
     fc.constant('take'),
     fc.constant('shrink'),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const gather = new GatherBuffer(SLAB)
       const expected: Buffer[] = []

@@ -10,8 +10,8 @@ const keys = fc.oneof(
 )
 const steps = fc.array(fc.record({ key: keys, takes: fc.boolean() }), { maxLength: 300 })
 
-test('holds what a Map holds, whatever comes and goes', () => {
-  fc.assert(
+test('holds what a Map holds, whatever comes and goes', async () => {
+  await fc.assert(
     fc.property(steps, (program) => {
       const [map, model] = [new NumberMap<number, string>(), new Map<number, string>()]
       for (const [n, { key, takes }] of program.entries()) {

@@ -1,9 +1,9 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { smallBytes, smallCopy } from '../../../src/base/memory/small-bytes.ts'
 
-test('everybody gets so many zeros, and nobody writes into those of another', () => {
-  fc.assert(
+test('everybody gets so many zeros, and nobody writes into those of another', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(3_000), { minLength: 30, maxLength: 60 }), (sizes) => {
       const all = sizes.map((size, n) => {
         const bytes = smallBytes(size)

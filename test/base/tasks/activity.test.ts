@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Activity, BUSY_FOR_MS } from '../../../src/base/tasks/activity.ts'
 import { aligned } from '../../../src/base/tasks/repeat.ts'
@@ -28,9 +28,9 @@ test('a sampler has its full rate from the first work until the member is no lon
   expect(samplers[0]?.times).toEqual([5_000, 10_000, 11_500, 12_500, 15_000, 20_000])
 })
 
-test('every sampler has a round within its busy pause of any work', () => {
+test('every sampler has a round within its busy pause of any work', async () => {
   const gaps = fc.array(fc.oneof(fc.nat(50), fc.nat(8_000)), { maxLength: 30 })
-  fc.assert(
+  await fc.assert(
     fc.property(gaps, (gapsMs) => {
       const { clock, activity, samplers } = setUp(25, 250, 1_000)
       const notes = gapsMs.map((ms) => {

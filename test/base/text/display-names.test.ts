@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { queueGroupName, topicOfAddress } from '../../../src/base/amqp/names.ts'
 import {
@@ -24,8 +24,8 @@ test.each([
   expect(withDisplayNames(`topic "${stored}".`)).toBe(`topic "${shown}".`)
 })
 
-test('an address of any length and its shown name lead to the same topic and group', () => {
-  fc.assert(
+test('an address of any length and its shown name lead to the same topic and group', async () => {
+  await fc.assert(
     fc.property(
       fc.string({ unit: fc.constantFrom('a', '.', '/', '订'), minLength: 1, maxLength: 120, size: 'max' }),
       (address) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   checkGroup,
@@ -55,11 +55,11 @@ test('a refusal does not quote a long name', () => {
   )
 })
 
-test('text is accepted exactly if it survives UTF-8 and fits the limit in bytes', () => {
+test('text is accepted exactly if it survives UTF-8 and fits the limit in bytes', async () => {
   const texts = fc
     .array(fc.constantFrom('a', 'ü', '€', '\ud83d', '\ude00'), { maxLength: 8 })
     .map((units) => units.join(''))
-  fc.assert(
+  await fc.assert(
     fc.property(texts, fc.nat(16), (text, bytesMax) => {
       const bytes = Buffer.from(text)
       const check = (): string => checkText('the text', text, bytesMax)

@@ -36,10 +36,10 @@ test('a member that is alone is its own majority', () => {
   expect(agreedTime([], 1)).toBeUndefined()
 })
 
-test('clocks that agree are never outvoted by a minority, wherever that stands', () => {
+test('clocks that agree are never outvoted by a minority, wherever that stands', async () => {
   const good = fc.array(fc.nat({ max: 900 }), { minLength: 3, maxLength: 3 })
   const bad = fc.array(fc.integer({ min: -1e12, max: 1e12 }), { maxLength: 2 })
-  fc.assert(
+  await fc.assert(
     fc.property(good, bad, (agreeing, others) => {
       const time = agreedTime([...others, ...agreeing], 3) ?? Number.NaN
       expect(time).toBeGreaterThanOrEqual(-1_000)
@@ -48,9 +48,9 @@ test('clocks that agree are never outvoted by a minority, wherever that stands',
   )
 })
 
-test('the bounds enclose the median of agreeing clocks, wherever in its range each clock stands', () => {
+test('the bounds enclose the median of agreeing clocks, wherever in its range each clock stands', async () => {
   const clock = fc.record({ time: fc.nat(500), beforeMs: fc.nat(500), afterMs: fc.nat(500) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(clock, { minLength: 1, maxLength: 5 }), (clocks) => {
       const readings = clocks.map(({ time, beforeMs, afterMs }) => ({
         earliest: time - beforeMs,

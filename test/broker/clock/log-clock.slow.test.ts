@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { millis } from '../../../src/base/brand.ts'
 import { LogClock } from '../../../src/broker/clock/log-clock.ts'
@@ -83,12 +83,12 @@ test('a majority a day behind makes log time at most 10 % slower, for a new lead
   expect(clock.now(30_000, DAY)).toBe(2 * DAY + 9_000)
 })
 
-test('log time never goes back and reaches a steady majority', () => {
+test('log time never goes back and reaches a steady majority', async () => {
   const readings = fc.record({
     elapsed: fc.nat(5_000),
     agreed: fc.option(fc.nat(10 * DAY), { nil: undefined }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(readings, { maxLength: 50 }), (steps) => {
       const clock = running(5 * DAY)
       let mono = 0

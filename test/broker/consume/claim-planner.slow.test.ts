@@ -159,9 +159,9 @@ function keyOf(queue: QueueNumber | undefined, offset: number): string {
   return `${queue}:${offset}`
 }
 
-test('the highest priority that is free comes first, whatever is under way, and in the end all is consumed', () => {
+test('the highest priority that is free comes first, whatever is under way, and in the end all is consumed', async () => {
   const factors = fc.oneof(fc.constant(100), fc.nat(100))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 5, max: 120 }), factors, (seed, steps, factor) => {
       const run = new Run(seed, factor)
       for (let step = 0; step < steps; step++) run.step()

@@ -249,8 +249,8 @@ class Run {
   }
 }
 
-test('every answer is what the plain words of the semantics give, whatever a leader plans', () => {
-  fc.assert(
+test('every answer is what the plain words of the semantics give, whatever a leader plans', async () => {
+  await fc.assert(
     fc.property(programs, (program) => {
       const run = new Run(program)
       for (let step = 0; step < program.steps; step++) run.step()
@@ -267,8 +267,8 @@ const FOUND: [Program, boolean, boolean][] = [
   [{ seed: 686_007_222, steps: 19, attemptsMax: 1, queues: 1 }, false, true],
 ]
 
-test('in the end everything is consumed, in order, also with bounds that are soon reached and while floors rise', () => {
-  fc.assert(
+test('in the end everything is consumed, in order, also with bounds that are soon reached and while floors rise', async () => {
+  await fc.assert(
     fc.property(programs, fc.boolean(), fc.boolean(), (program, bounded, retains) => {
       const run = new Run(program, bounded ? { lanesMax: 2, parkedMax: 3 } : {})
       for (let step = 0; step < program.steps; step++) {

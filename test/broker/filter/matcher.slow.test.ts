@@ -38,9 +38,9 @@ test.each([
   expect(matcher.matches(filter, storedWith(`${'a'.repeat(1_600)}b`))).toBe(true)
 })
 
-test('a search for a pattern of several words agrees with a regular expression', () => {
+test('a search for a pattern of several words agrees with a regular expression', async () => {
   const part = fc.array(fc.constantFrom('a', 'a', '😀', '_'), { minLength: 30, maxLength: 100, size: 'max' })
-  fc.assert(
+  await fc.assert(
     fc.property(part, fc.nat(150), (points, changed) => {
       const copy = points.map((point, at) => (at === changed ? 'b' : point)).join('')
       const text = `${points.slice(0, 20).join('')}${copy}a`

@@ -2,7 +2,7 @@
  * Random releases of a group's consumers, with leader changes. The oracle: a message is delivered if a consumer whose filter
  * matches it was running from its send until the group passed it. In the end the group has passed every message.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { requestKey } from '../../support/sim-broker.ts'
 import { bodiesOf, FilterWorld } from '../support/filter-world.ts'
@@ -143,7 +143,7 @@ test.each(PROTOCOLS)(
   { timeout: 120_000 },
   async (protocol) => {
     const steps = fc.array(STEP, { minLength: 20, maxLength: 50 })
-    const property = fc.asyncProperty(fc.constantFrom(...EXPRESSIONS), steps, async (first, drawn) => {
+    const property = fc.property(fc.constantFrom(...EXPRESSIONS), steps, async (first, drawn) => {
       const world = await FilterWorld.start({ fifo: protocol === 'fifo', queueCount: QUEUE_IDS.length })
       const release = new Release(world, protocol)
       const { running, owed } = release

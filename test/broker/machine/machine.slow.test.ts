@@ -16,8 +16,8 @@ function play(harness: Harness, actor: Actor, step: Step): void {
 }
 
 describe('random logs', () => {
-  test('all rules hold after every entry, and the digest is that of the rows', () => {
-    fc.assert(
+  test('all rules hold after every entry, and the digest is that of the rows', async () => {
+    await fc.assert(
       fc.property(steps(), (list) => {
         const harness = new Harness(SMALL)
         const actor = new Actor()
@@ -32,8 +32,8 @@ describe('random logs', () => {
     )
   })
 
-  test('a restart at any entry changes no answer, no row and no digest', () => {
-    fc.assert(
+  test('a restart at any entry changes no answer, no row and no digest', async () => {
+    await fc.assert(
       fc.property(steps(), fc.array(fc.nat({ max: 60 }), { maxLength: 6 }), (list, restarts) => {
         const whole = new Harness(SMALL)
         const restarted = new Harness(SMALL)
@@ -54,8 +54,8 @@ describe('random logs', () => {
     )
   })
 
-  test('the digest does not depend on when rows are drained', () => {
-    fc.assert(
+  test('the digest does not depend on when rows are drained', async () => {
+    await fc.assert(
       fc.property(steps(), fc.array(fc.boolean(), { minLength: 60, maxLength: 60 }), (list, drains) => {
         const never = new Harness(SMALL)
         const sometimes = new Harness(SMALL)
@@ -87,7 +87,7 @@ describe('random logs', () => {
 })
 
 describe('bytes that make no sense', () => {
-  test('are refused without a change of anything but the index', () => {
+  test('are refused without a change of anything but the index', async () => {
     const raw = fc.oneof(
       fc.uint8Array({ maxLength: 200 }),
       fc.uint8Array({ maxLength: 100 }).map((bytes) => Uint8Array.from([1, 0, 0, 0, ...bytes])),
@@ -95,7 +95,7 @@ describe('bytes that make no sense', () => {
         .tuple(fc.constantFrom(...Object.values(COMMAND_KINDS)), fc.uint8Array({ maxLength: 120 }))
         .map(([kind, body]) => withCommand(kind, body)),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(steps(15), fc.array(raw, { maxLength: 12 }), (list, noise) => {
         const harness = new Harness(SMALL)
         const actor = new Actor()
@@ -119,9 +119,9 @@ describe('bytes that make no sense', () => {
     )
   })
 
-  test('a real entry with changed bytes never throws but for a version', () => {
+  test('a real entry with changed bytes never throws but for a version', async () => {
     const changes = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { minLength: 1, maxLength: 4 })
-    fc.assert(
+    await fc.assert(
       fc.property(steps(30), changes, (list, edits) => {
         const harness = new Harness(SMALL)
         const actor = new Actor()

@@ -32,8 +32,8 @@ function byNumber(one: Seen, other: Seen): number {
   return one.transaction - other.transaction
 }
 
-test('every answer and every claim in flight is what the plain words of the semantics give, also after restarts', () => {
-  fc.assert(
+test('every answer and every claim in flight is what the plain words of the semantics give, also after restarts', async () => {
+  await fc.assert(
     fc.property(steps(80), fc.constantFrom<Mix>('all', 'returns'), (list, mix) => {
       const harness = new Harness(SMALL)
       const model = new Model()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import rhea, { type Message as AmqpMessage } from 'rhea'
 import { describe, expect, test } from 'vitest'
 import { millis } from '../../../src/base/brand.ts'
@@ -114,8 +114,8 @@ function withoutHeader({ footer, ...message }: Partial<AmqpMessage>): Buffer {
 }
 
 describe('between AMQP clients', () => {
-  test('every section after the header arrives byte for byte', () => {
-    fc.assert(
+  test('every section after the header arrives byte for byte', async () => {
+    await fc.assert(
       fc.property(anyMessage, (message) => {
         const sent = withoutHeader(message)
         const { stored } = storeTransfer(Buffer.concat([hex('00537045'), sent]), CONTEXT)
@@ -126,7 +126,7 @@ describe('between AMQP clients', () => {
     )
   })
 
-  test('sections in any order arrive in the order of the standard', () => {
+  test('sections in any order arrive in the order of the standard', async () => {
     const parts = [
       '005370 45',
       '005372 c10100',
@@ -135,7 +135,7 @@ describe('between AMQP clients', () => {
       '005375 a00102 005375 a00101',
       '005378 c10100',
     ].map((digits) => hex(digits))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(parts, { minLength: parts.length }), (shuffled) => {
         const sent = Buffer.concat(shuffled)
         const { bytes } = outgoingOf(storeTransfer(sent, CONTEXT).stored, 0)
@@ -367,7 +367,7 @@ describe('refusals', () => {
     expect(storedEnvelopeOf(header, head).properties.subject).toBe('kept')
   })
 
-  test('a damaged message is refused, or else every protocol and every selector can read it', () => {
+  test('a damaged message is refused, or else every protocol and every selector can read it', async () => {
     const selector = parseSelector(
       'JMSMessageID = JMSCorrelationID OR JMSTimestamp + JMSExpiration + JMSXGroupSeq + JMSPriority = x OR x = xa',
     )
@@ -377,7 +377,7 @@ describe('refusals', () => {
     )
     const damage = fc.array(fc.tuple(fc.nat(), byte), { minLength: 1, maxLength: 3 })
     const outcomes = { stored: 0, refused: 0 }
-    fc.assert(
+    await fc.assert(
       fc.property(anyMessage, damage, (message, changes) => {
         const bytes = withoutHeader({ ...delayedBy(5), ...message })
         for (const [at, value] of changes) bytes[at % bytes.length] = value

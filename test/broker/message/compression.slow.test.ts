@@ -1,5 +1,5 @@
 import { deflateSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { compressFrameSync } from 'lz4-napi'
 import { expect, test } from 'vitest'
 import {
@@ -72,7 +72,7 @@ test.each(JAVA)(
   'a damaged %s body throws nothing and leaves the decoder usable',
   async (compression, _, body) => {
     await fc.assert(
-      fc.asyncProperty(fc.nat({ max: body.length - 1 }), fc.nat({ max: 255 }), async (at, byte) => {
+      fc.property(fc.nat({ max: body.length - 1 }), fc.nat({ max: 255 }), async (at, byte) => {
         const plain = await decompressBody(Buffer.from(body).fill(byte, at, at + 1), compression)
         expect(plain?.length ?? 0).toBeLessThanOrEqual(DECODED_BODY_BYTES_MAX)
         expect(await decompressBody(body.subarray(0, at), compression)).toBeUndefined()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { utf8 } from '../../../src/base/bytes.ts'
 import { MessageIdentity } from '../../../src/broker/message/message-identity.ts'
@@ -13,8 +13,8 @@ test('client, topic and message id are kept apart', () => {
   expect(both('a', 'bc', 'd')).not.toEqual(both('a', 'b', 'cd'))
 })
 
-test('the same message has the same two hashes, of 32 bits each', () => {
-  fc.assert(
+test('the same message has the same two hashes, of 32 bits each', async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.string(), fc.string(), (clientId, topic, messageId) => {
       const hashes = both(clientId, topic, messageId)
       expect(both(clientId, topic, messageId)).toEqual(hashes)

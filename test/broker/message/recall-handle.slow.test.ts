@@ -17,10 +17,10 @@ test('a handle of another broker group is none of this one', () => {
   expect(parseRecallHandle('broker-1', encodeRecallHandle('broker-0', name))).toBeUndefined()
 })
 
-test('what is not exactly a handle is not readable', () => {
+test('what is not exactly a handle is not readable', async () => {
   const handle = encodeRecallHandle('broker-0', name)
   const changed = fc.tuple(fc.nat({ max: handle.length - 1 }), fc.constantFrom('A', '7', '_', '=', ' ', 'é'))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.string(), changed), (made) => {
       const text =
         typeof made === 'string' ? made : handle.slice(0, made[0]) + made[1] + handle.slice(made[0] + 1)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { decodeRun, encodeRun, locationsWithHash, rowOf } from '../../../src/broker/query/index-rows.ts'
 import { WordRun } from '../../../src/broker/query/word-run.ts'
@@ -9,8 +9,8 @@ const word = fc.record({
 })
 
 describe('a run of words', () => {
-  test('stored, gives the places that it gave in memory, and tells where each queue ends', () => {
-    fc.assert(
+  test('stored, gives the places that it gave in memory, and tells where each queue ends', async () => {
+    await fc.assert(
       fc.property(fc.array(word, { maxLength: 50 }), fc.nat({ max: 2 ** 40 }), (words, first) => {
         const run = new WordRun(50)
         words.forEach(({ hash, queue }, i) => run.add([hash], queue, first + i))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Demand, shareBudget } from '../../../src/broker/retention/move-budget.ts'
 
@@ -20,7 +20,7 @@ function demand(sizes: readonly number[], taken: number[]): Demand {
 
 test('a group within an equal share gets everything, nothing that fits is refused, and the budget holds', async () => {
   const groups = fc.array(fc.array(fc.integer({ min: 1, max: 50 }), { maxLength: 20 }), { maxLength: 6 })
-  const property = fc.asyncProperty(groups, fc.nat(1_000), fc.nat(60), async (all, bytes, count) => {
+  const property = fc.property(groups, fc.nat(1_000), fc.nat(60), async (all, bytes, count) => {
     const shares = all.map((sizes) => ({ sizes, taken: [] as number[] }))
     await shareBudget(
       { bytes, count },

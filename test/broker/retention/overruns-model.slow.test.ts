@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { fitsShare } from '../../../src/base/access/fair-share.ts'
 import { overrunsOf } from '../../../src/broker/retention/overruns.ts'
@@ -57,8 +57,8 @@ test.each([
   expect([...settle(held, granted)]).toEqual(overruns)
 })
 
-test('growth without admission takes the room of no owner that has a 256th of the quota left', () => {
-  fc.assert(
+test('growth without admission takes the room of no owner that has a 256th of the quota left', async () => {
+  await fc.assert(
     fc.property(sizes(6_000), sizes(4_000), (before, growth) => {
       const earlier = settle(before)
       const after = before.map((bytes, owner) => bytes + (growth[owner] ?? 0))
@@ -74,13 +74,13 @@ test('growth without admission takes the room of no owner that has a 256th of th
   )
 })
 
-test('after any sends, deletions and failovers, each initial overrun adds at most the quota or its size to the total', () => {
+test('after any sends, deletions and failovers, each initial overrun adds at most the quota or its size to the total', async () => {
   const owner = fc.nat(OWNERS - 1)
   const steps = fc.array(fc.tuple(fc.constantFrom('fill', 'fill', 'failover', 'measure', 'halve'), owner), {
     minLength: 100,
     maxLength: 200,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(sizes(1.5 * QUOTA), steps, (initial, script) => {
       const held = [...initial]
       let overruns = settle(held)

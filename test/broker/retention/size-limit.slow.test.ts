@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { CopyAccount } from '../../../src/broker/retention/copy-account.ts'
 import {
@@ -30,9 +30,9 @@ test.each([
   expect(logShare(now, peak)).toBe(share)
 })
 
-test('a directory within its limit loses nothing', () => {
+test('a directory within its limit loses nothing', async () => {
   const bytes = fc.nat(2 ** 40)
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, bytes, bytes, (log, other, spare, peakOther) => {
       const share = logShare(size(log, other), size(log, peakOther))
       expect(

@@ -27,8 +27,8 @@ function drain(window: TimerWindow, table: readonly Timer[], pageSize: number): 
   }
 }
 
-test('gives every timer of the table once and in order, whatever their times and the size of a page', () => {
-  fc.assert(
+test('gives every timer of the table once and in order, whatever their times and the size of a page', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.nat({ max: 5 }), { maxLength: 60 }),
       fc.integer({ min: 1, max: 9 }),

@@ -15,7 +15,7 @@ function terminal(typed: string, redirected = ''): () => string {
     vi.spyOn(process, name, 'get').mockReturnValue(stream as never)
   }
   process.stdin.write(typed)
-  return () => String(process.stderr.read() ?? '')
+  return () => String(process.stderr.read(process.stderr.readableLength) ?? '')
 }
 
 test.each([

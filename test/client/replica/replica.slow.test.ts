@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, expect, test } from 'vitest'
 import { settle } from '../../support/manual-clock.ts'
 import { dropped } from '../fake-group.ts'
@@ -36,8 +36,9 @@ async function turns(count: number): Promise<void> {
 test('each proposal is applied once and each read is current, through late copies, stalls, snapshots and trims', async () => {
   const action = fc.constantFrom('propose', 'propose', 'propose', 'read', 'stall', 'break', 'copy', 'restart')
   const steps = fc.array(fc.tuple(action, fc.nat(2), fc.nat(4)), { minLength: 40, maxLength: 80 })
-  const faults = fc.infiniteStream(fc.constantFrom('none', 'none', 'slow', 'lost request', 'lost answer'))
-  const property = fc.asyncProperty(steps, faults, async (steps, faults) => {
+  const fault = fc.constantFrom('none', 'none', 'slow', 'lost request', 'lost answer')
+  const faults = fc.iterator(fault, { minLength: Number.POSITIVE_INFINITY })
+  const property = fc.property(steps, faults, async (steps, faults) => {
     closeAll()
     const fake = new FakeLedger()
     const appends: (() => unknown)[] = []
@@ -100,7 +101,7 @@ test('each proposal is applied once and each read is current, through late copie
 })
 
 test('after a restore, a replica stops exactly if it has applied a lost entry', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.nat(4),
     fc.nat(2),
     fc.nat(8),

@@ -1,15 +1,15 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { EnvelopeHead } from '../../../src/client/replica/formats.ts'
 import { SessionTable } from '../../../src/client/replica/sessions.ts'
 
-test('through evictions and snapshots, only the first copy of an entry is admitted, and always that of a current proposer', () => {
+test('through evictions and snapshots, only the first copy of an entry is admitted, and always that of a current proposer', async () => {
   const step = fc.record({
     session: fc.constantFrom('a', 'b', 'c', 'd'),
     lag: fc.nat(3),
     copy: fc.option(fc.nat(), { freq: 2 }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 20 }), (steps) => {
       const log: EnvelopeHead[] = []
       let table = new SessionTable(undefined, 2)

@@ -1,6 +1,6 @@
 /** The file format of a spooled send. */
 import { readFileSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeRecord, encodeRecord } from '../../../src/client/spool/spool-record.ts'
 
@@ -25,8 +25,8 @@ const sends = fc.record({
   messages: fc.array(message, { minLength: 1, maxLength: 3 }),
 })
 
-test('a send survives encoding, and any flipped bit or truncation is detected', () => {
-  fc.assert(
+test('a send survives encoding, and any flipped bit or truncation is detected', async () => {
+  await fc.assert(
     fc.property(sends, fc.nat(), (send, position) => {
       const record = encodeRecord(send)
       expect(decodeRecord(record)).toEqual(send)

@@ -2,7 +2,7 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import { prepareSend, type Send } from '../../../src/client/send/send.ts'
@@ -30,7 +30,7 @@ test('after power failures at any point, every acknowledged send is intact and i
     maxLength: 4,
   })
   await fc.assert(
-    fc.asyncProperty(boots, fc.nat(), async (all, seed) => {
+    fc.property(boots, fc.nat(), async (all, seed) => {
       const disk = new SimDisk()
       const prng = new Prng(seed)
       const required = new Set<number>()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   changePlacement,
@@ -186,7 +186,7 @@ test('no key is writable in two groups or reordered, whatever two crashing coord
   const steps = fc.noBias(fc.array(fc.tuple(action, fc.nat(839)), { minLength: 600, maxLength: 600 }))
   const targets = ['a', 'b', 'c', 'ab', 'ac', 'bc', 'abc']
   let moves = 0
-  const property = fc.asyncProperty(steps, async (run) => {
+  const property = fc.property(steps, async (run) => {
     const world = new World(placement(1, 'ab'))
     const shards = Object.values(world.shards)
     const coordinators = new Coordinators()

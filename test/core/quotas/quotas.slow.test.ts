@@ -1,5 +1,5 @@
 /** The quotas of a broker group of three members, on the real call layer and a manual clock. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Setting } from '../../../src/base/attributes/settings.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
@@ -193,7 +193,7 @@ test('a client below its quota is not refused when it moves to another member', 
 test('no spread of the load exceeds the quota by more than the bursts', async () => {
   const rates = fc.array(fc.constantFrom(0, 10, 50, 400), { minLength: 3, maxLength: 3 })
   await fc.assert(
-    fc.asyncProperty(fc.array(rates, { minLength: 12, maxLength: 12 }), async (plan) => {
+    fc.property(fc.array(rates, { minLength: 12, maxLength: 12 }), async (plan) => {
       const group = new Group('user ann messagesPerSecond 50')
       const total = plan.length * sum(await group.run(plan.length, (second) => plan[second] ?? []))
       expect(total).toBeLessThanOrEqual(50 * (plan.length + IDS.length) + IDS.length)
@@ -333,9 +333,9 @@ test('the list, the metrics and the status show the use and the refusals of the 
   expect(quotaWarnings(group.member(1).quotas, false)).toEqual([expect.stringContaining('auth.mode is off')])
 })
 
-test('a division hands out the whole rate, and never more connections than the quota', () => {
+test('a division hands out the whole rate, and never more connections than the quota', async () => {
   const demands = fc.array(fc.nat(50), { minLength: 1, maxLength: 7 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 100 }), demands, (limit, demands) => {
       expect(sum(divideRate(limit, demands))).toBeCloseTo(limit)
       const kept = divideConnections(limit, demands).map((allowed, i) => Math.min(allowed, demands[i] ?? 0))

@@ -1,11 +1,11 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BLOCK_BYTES } from '../../../src/base/limits.ts'
 import { paddedToBlock } from '../../../src/dledger/log/block-padding.ts'
 import { RECORD_HEADER_BYTES } from '../../../src/dledger/log/files/record-codec.ts'
 
-test('the record of a large body ends with the next block, wherever it stands, and only zeros were added', () => {
-  fc.assert(
+test('the record of a large body ends with the next block, wherever it stands, and only zeros were added', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 32_768, max: 100_000 }),
       fc.integer({ min: 0, max: 2 ** 45 }),

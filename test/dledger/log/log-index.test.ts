@@ -45,8 +45,8 @@ function run(list: readonly Step[]): { index: RecordIndex; rows: Row[] } {
   return { index, rows }
 }
 
-test('it knows every record as a plain list does, after any appends and cuts', () => {
-  fc.assert(
+test('it knows every record as a plain list does, after any appends and cuts', async () => {
+  await fc.assert(
     fc.property(steps, (list) => {
       const { index, rows } = run(list)
       expect(index.lastIndex).toBe(rows.length)
@@ -111,8 +111,8 @@ test('it refuses records over the end of a segment and terms that go down', () =
   expect(() => index.append(term(1), 100, 64, 0)).toThrow('terms never decrease')
 })
 
-test('an index that forgot its oldest segments answers as before for the rest', () => {
-  fc.assert(
+test('an index that forgot its oldest segments answers as before for the rest', async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(), (list, pick) => {
       const { index, rows } = run(list)
       const starts = [...new Set(rows.map(({ position }) => position - (position % SEGMENT)))]

@@ -76,7 +76,7 @@ describe('the memory of the index', () => {
 test('a log with few pages in memory answers like one with all of them', async () => {
   const sizes = fc.array(fc.nat(400), { minLength: 1, maxLength: 80, size: 'max' })
   await fc.assert(
-    fc.asyncProperty(sizes, fc.boolean(), async (list, reopens) => {
+    fc.property(sizes, fc.boolean(), async (list, reopens) => {
       const [disk, wholeDisk] = [new SimDisk(), new SimDisk()]
       const whole = await openLog(wholeDisk, { create: true })
       let log = await openLog(disk, { create: true, ...TIGHT })

@@ -15,8 +15,8 @@ const configurations: fc.Arbitrary<Configuration> = fc
   .record({ voters: ids, votersOutgoing: ids, learners: ids, details: fc.uint8Array({ maxLength: 200 }) })
   .map(({ details, ...lists }) => (details.byteLength === 0 ? lists : { ...lists, details }))
 
-test('a configuration reads back as it was written, and is as long as the core counts', () => {
-  fc.assert(
+test('a configuration reads back as it was written, and is as long as the core counts', async () => {
+  await fc.assert(
     fc.property(configurations, (configuration) => {
       const body = encodeConfiguration(configuration)
       expect(decodeConfiguration(body)).toEqual(configuration)

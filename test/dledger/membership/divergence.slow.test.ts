@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { divergenceOf } from '../../../src/dledger/membership/divergence.ts'
 import { FAILOVER, type Failover } from '../../../src/dledger/membership/failover-history.ts'
@@ -55,7 +55,7 @@ function surveyOf({ clusterId, failovers, log }: Branch, base = 0) {
 
 const ROOT = grown({ clusterId: 'c', failovers: [], log: [] }, [0, 0, 0, 1, 0, 0])
 
-test('in any tree of failovers, a member keeps only what the survivor has, and exports all the rest', () => {
+test('in any tree of failovers, a member keeps only what the survivor has, and exports all the rest', async () => {
   const step = fc.record({
     parent: fc.nat(),
     length: fc.nat(12),
@@ -87,7 +87,7 @@ test('in any tree of failovers, a member keeps only what the survivor has, and e
       }
     },
   )
-  fc.assert(property, { seed: 1, numRuns: 500 })
+  await fc.assert(property, { seed: 1, numRuns: 500 })
 })
 
 test('an earlier epoch does not judge a later one, and a member without its history has no known ancestor', () => {

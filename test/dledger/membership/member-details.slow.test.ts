@@ -20,8 +20,8 @@ const members: fc.Arbitrary<MemberDetails> = fc.record({
   replaces: fc.oneof(fc.constant<NodeId | 0>(0), ids),
 })
 
-test('details read back as they were written', () => {
-  fc.assert(
+test('details read back as they were written', async () => {
+  await fc.assert(
     fc.property(ids, fc.array(members, { maxLength: 9 }), (highestId, list) => {
       expect(decodeDetails(encodeDetails({ highestId, members: list }))).toEqual({ highestId, members: list })
     }),

@@ -15,8 +15,8 @@ import { FrameError } from '../../../src/dledger/peers/frame-codec.ts'
 const number = fc.integer({ min: 0, max: 0xffff_ffff })
 
 describe('the bodies of calls', () => {
-  test('a call comes back with number, kind and request', () => {
-    fc.assert(
+  test('a call comes back with number, kind and request', async () => {
+    await fc.assert(
       fc.property(number, fc.nat(0xffff), fc.uint8Array(), (n, kind, request) => {
         const body = new Uint8Array([...callHead(n, kind), ...request])
         expect(readCall(body)).toEqual({ number: n, kind, request })
@@ -24,8 +24,8 @@ describe('the bodies of calls', () => {
     )
   })
 
-  test('an answer and a cancel come back with their number', () => {
-    fc.assert(
+  test('an answer and a cancel come back with their number', async () => {
+    await fc.assert(
       fc.property(number, fc.uint8Array(), (n, reply) => {
         expect(readReply(new Uint8Array([...numberHead(n), ...reply]))).toEqual({ number: n, reply })
         expect(readCancel(numberHead(n))).toBe(n)
@@ -56,8 +56,8 @@ describe('the bodies of calls', () => {
     expect(readError(errorBody(1, error)).error.message).toHaveLength(1000)
   })
 
-  test('random bytes give a value or a FrameError', () => {
-    fc.assert(
+  test('random bytes give a value or a FrameError', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         for (const read of [readCall, readReply, readCancel, readError]) {
           try {

@@ -65,9 +65,9 @@ describe('the frame parser', () => {
     })
   })
 
-  test('a stream cut in any number of pieces parses the same', () => {
+  test('a stream cut in any number of pieces parses the same', async () => {
     const cuts = fc.array(fc.nat(stream.byteLength), { maxLength: 20 })
-    fc.assert(
+    await fc.assert(
       fc.property(cuts, (points) => {
         const sorted = [0, ...points.sort((a, b) => a - b), stream.byteLength]
         const chunks = sorted.slice(1).map((end, at) => stream.subarray(sorted[at], end))
@@ -99,8 +99,8 @@ describe('the frame parser', () => {
     }
   })
 
-  test('random bytes are refused with a typed error or waited on, never handed over', () => {
-    fc.assert(
+  test('random bytes are refused with a typed error or waited on, never handed over', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 200 })), (chunks) => {
         const { seen, error } = parse(chunks)
         expect(seen).toEqual([])

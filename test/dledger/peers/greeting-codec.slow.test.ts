@@ -88,8 +88,8 @@ describe('the greeting', () => {
     }
   })
 
-  test('random bytes give a greeting or a FrameError, nothing else', () => {
-    fc.assert(
+  test('random bytes give a greeting or a FrameError, nothing else', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
         for (const read of [decodeHello, decodeHelloReply]) {
           for (const body of [bytes, new Uint8Array([0, 0, ...bytes])]) {

@@ -53,17 +53,17 @@ const append: fc.Arbitrary<AppendOut> = fc.record({
 })
 
 describe('the codec of Raft messages', () => {
-  test('every message other than an append comes back as it was', () => {
-    fc.assert(
+  test('every message other than an append comes back as it was', async () => {
+    await fc.assert(
       fc.property(small, (message) => {
         expect(decodeRaft(encodeMessage(message))).toEqual({ type: 'message', message })
       }),
     )
   })
 
-  test('an append comes back with its head and the very bytes of its records', () => {
+  test('an append comes back with its head and the very bytes of its records', async () => {
     const records = fc.uint8Array({ minLength: 1, maxLength: 100 })
-    fc.assert(
+    await fc.assert(
       fc.property(append, fc.integer({ min: 1, max: APPEND_ENTRIES_MAX }), records, (message, count, raw) => {
         const bytes = new Uint8Array(Buffer.concat([encodeAppend(message, count), raw]))
         const decoded = decodeRaft(bytes)
@@ -82,8 +82,8 @@ describe('the codec of Raft messages', () => {
     }
   })
 
-  test('a heartbeat is an append without records', () => {
-    fc.assert(
+  test('a heartbeat is an append without records', async () => {
+    await fc.assert(
       fc.property(append, (message) => {
         const decoded = decodeRaft(encodeAppend(message, 0))
         expect(decoded).toMatchObject({ message: { type: 'append', count: 0, records: new Uint8Array(0) } })
@@ -91,8 +91,8 @@ describe('the codec of Raft messages', () => {
     )
   })
 
-  test('an append that says no records and has some, or the other way round, is refused', () => {
-    fc.assert(
+  test('an append that says no records and has some, or the other way round, is refused', async () => {
+    await fc.assert(
       fc.property(append, (message) => {
         const none = new Uint8Array(Buffer.concat([encodeAppend(message, 0), new Uint8Array(1)]))
         expect(decodeRaft(none).type).toBe('refused')
@@ -101,8 +101,8 @@ describe('the codec of Raft messages', () => {
     )
   })
 
-  test('a message that is one byte too long or too short is refused', () => {
-    fc.assert(
+  test('a message that is one byte too long or too short is refused', async () => {
+    await fc.assert(
       fc.property(small, (message) => {
         const bytes = encodeMessage(message)
         expect(decodeRaft(bytes.subarray(0, -1)).type).toBe('refused')
@@ -111,9 +111,9 @@ describe('the codec of Raft messages', () => {
     )
   })
 
-  test('random bytes, and random bytes behind a known kind, never throw', () => {
+  test('random bytes, and random bytes behind a known kind, never throw', async () => {
     const random = fc.tuple(fc.nat(8), fc.uint8Array({ maxLength: 80 }))
-    fc.assert(
+    await fc.assert(
       fc.property(random, ([kind, rest]) => {
         for (const bytes of [rest, new Uint8Array([kind, ...rest])]) {
           expect(['message', 'refused']).toContain(decodeRaft(bytes).type)

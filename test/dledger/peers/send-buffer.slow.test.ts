@@ -11,8 +11,8 @@ const chunk = fc
 const frames = fc.array(fc.array(chunk, { maxLength: 4 }), { maxLength: 200 })
 
 describe('the send buffer', () => {
-  test('what is taken out parses to the frames that were added, whatever their sizes', () => {
-    fc.assert(
+  test('what is taken out parses to the frames that were added, whatever their sizes', async () => {
+    await fc.assert(
       fc.property(frames, fc.nat(5), (added, takeEvery) => {
         const buffer = new SendBuffer()
         const taken: Uint8Array[] = []

@@ -90,8 +90,8 @@ describe('a run of records', () => {
   })
 })
 
-test('no bytes make it throw', () => {
-  fc.assert(
+test('no bytes make it throw', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), (bytes) => {
       expect(split(bytes).type).toBe('refused')
     }),

@@ -1,6 +1,6 @@
 /** How the HTTP API translates requests into operations of the messaging service, and their results into JSON. */
 import { gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../../src/base/access/client-id.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
@@ -538,7 +538,7 @@ describe('a value that is no spelling of a valid one reaches no method', () => {
   ])('in %s', async (_, request, invalid) => {
     expect((await request({})).status).toBe(200)
     for (const [name, values] of Object.entries({ ...invalid, colour: word })) {
-      const isRefused = fc.asyncProperty(values, (value) => expectRefused(request({ [name]: value }), name))
+      const isRefused = fc.property(values, (value) => expectRefused(request({ [name]: value }), name))
       await fc.assert(isRefused, { numRuns: 20 })
     }
   })

@@ -134,7 +134,7 @@ async function stream(
 
 test('whatever fails, entries stand in order and once, and every result is true', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.integer(),
       fc.array(fc.boolean(), { minLength: 1, maxLength: 40 }),
       async (seed, keyed) => {

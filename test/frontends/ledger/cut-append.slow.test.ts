@@ -43,8 +43,8 @@ describe('a request', () => {
     expect(() => cutAppend(Buffer.concat([old, current]))).toThrow('two different creation times')
   })
 
-  test('is cut into what the codec would decode, without decoding it', () => {
-    fc.assert(
+  test('is cut into what the codec would decode, without decoding it', async () => {
+    await fc.assert(
       fc.property(anyEntries, fc.option(fc.nat(), { nil: undefined }), fc.string(), (entries, last, key) => {
         const draft = { ledger: 'l', entries, idempotencyKey: key }
         const cut = cutAppend(
@@ -60,8 +60,8 @@ describe('a request', () => {
     )
   })
 
-  test('stands beside others in one command', () => {
-    fc.assert(
+  test('stands beside others in one command', async () => {
+    await fc.assert(
       fc.property(fc.array(anyEntries, { minLength: 1, maxLength: 5 }), (lists) => {
         const cuts = lists.map((entries) => cutAppend(requests.encode({ ledger: 'l', entries })))
         expect(stored(cuts).entries).toEqual(lists.flat().map((entry) => Buffer.from(entry).toString('hex')))
@@ -69,8 +69,8 @@ describe('a request', () => {
     )
   })
 
-  test('of any bytes is cut or refused', () => {
-    fc.assert(
+  test('of any bytes is cut or refused', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
           cutAppend(bytes)

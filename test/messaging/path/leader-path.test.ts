@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { RELEASE } from '../../../src/messaging/consume/claim-reports.ts'
@@ -330,7 +330,7 @@ test('whatever the leader does, every call is answered, none that may have worke
       place: fc.constantFrom('elsewhere', 'elsewhere', 'nobody'),
     }),
   )
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
     const at = new World()
     const mayHaveWorked = new Set()
     const running = () => [...new Set(at.rounds.flat())].filter(({ isRunning }) => isRunning)

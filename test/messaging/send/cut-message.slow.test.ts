@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { HTTP_CLIENT_ID, KEYED_CLIENT_ID, ownedClientId } from '../../../src/base/access/client-id.ts'
 import { utf8, utf8Text } from '../../../src/base/bytes.ts'
@@ -197,8 +197,8 @@ const drafts = fc.record({
   }),
 })
 
-test('whatever a valid message holds, the log gets its bytes and ranges that a decoder agrees with', () => {
-  fc.assert(
+test('whatever a valid message holds, the log gets its bytes and ranges that a decoder agrees with', async () => {
+  await fc.assert(
     fc.property(fc.array(drafts, { minLength: 1, maxLength: 4 }), (given) => {
       const raws = given.map(({ unknown, userProperties, body, ...rest }) => {
         const raw = new WireWriter()
@@ -226,9 +226,9 @@ test('whatever a valid message holds, the log gets its bytes and ranges that a d
   )
 })
 
-test('bytes that were damaged are refused, or what a consumer gets still decodes', () => {
+test('bytes that were damaged are refused, or what a consumer gets still decodes', async () => {
   const good = sendBytes(draftMessage(), draftMessage())
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(good.length - 1), fc.nat(255)), { maxLength: 6 }), (damage) => {
       const bytes = Uint8Array.from(good)
       for (const [at, value] of damage) bytes[at] = value
@@ -242,8 +242,8 @@ test('bytes that were damaged are refused, or what a consumer gets still decodes
   )
 })
 
-test('random bytes are refused and nothing else happens', () => {
-  fc.assert(
+test('random bytes are refused and nothing else happens', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       expect(codeOf(() => cut(bytes))).toBeGreaterThan(40000)
     }),

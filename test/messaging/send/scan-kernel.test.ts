@@ -1,6 +1,6 @@
 /** The kernel accepts ordinary sends, and JavaScript gives the same result for whatever the kernel accepts. */
 import { deepStrictEqual } from 'node:assert'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { WireWriter } from '../../../src/base/encoding/wire-writer.ts'
 import * as limits from '../../../src/base/limits.ts'
@@ -13,7 +13,7 @@ import { codecOf } from '../../../src/rpc/protos.ts'
 type Field = readonly [field: number, value: number | string | Uint8Array]
 
 const TIMES = { nowMs: 1_800_000_000_123.5, delayMsMax: 0, checkAfterMs: 0 }
-const NOISE = Uint8Array.from(fc.sample(fc.noBias(fc.nat(255)), 5_000))
+const NOISE = Uint8Array.from(await fc.sample(fc.noBias(fc.nat(255)), { numRuns: 5_000 }))
 const kernel = loadScanKernel()
 
 function wire(...fields: Field[]): Uint8Array {
@@ -153,7 +153,7 @@ test('JavaScript agrees on every field with every kind of value', () => {
   }
 })
 
-test('JavaScript agrees on mutated requests', () => {
+test('JavaScript agrees on mutated requests', async () => {
   const edits = fc.array(fc.noBias(fc.tuple(fc.nat(), fc.nat(255))), { minLength: 1, maxLength: 3 })
   let accepted = 0
   const agrees = fc.property(
@@ -167,7 +167,7 @@ test('JavaScript agrees on mutated requests', () => {
       if (accepts(request, clientId, hashes)) accepted++
     },
   )
-  fc.assert(agrees, { numRuns: 10_000 })
+  await fc.assert(agrees, { numRuns: 10_000 })
   expect(accepted).toBeGreaterThan(500)
 })
 

@@ -154,7 +154,7 @@ test('whatever is sent, the messages of each group come in the order of their ca
     count: fc.integer({ min: 1, max: 3 }),
   })
   await fc.assert(
-    fc.asyncProperty(fc.array(call, { minLength: 1, maxLength: 20 }), async (calls) => {
+    fc.property(fc.array(call, { minLength: 1, maxLength: 20 }), async (calls) => {
       const { sends } = setUp()
       const clock = new ManualClock()
       const stored: string[] = []

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { utf8 } from '../../../src/base/bytes.ts'
 import { hasControl, hasPipe, isBlank } from '../../../src/messaging/send/text-rules.ts'
@@ -11,8 +11,8 @@ function over(rule: (bytes: Uint8Array, start: number, end: number) => boolean, 
   return rule(bytes, 1, bytes.length - 1)
 }
 
-test('control characters are those of ISO', () => {
-  fc.assert(
+test('control characters are those of ISO', async () => {
+  await fc.assert(
     fc.property(texts, (text) => {
       expect(over(hasControl, text)).toBe(/\p{Cc}/u.test(text))
     }),
@@ -21,16 +21,16 @@ test('control characters are those of ISO', () => {
   expect(over(hasControl, '\u00a0')).toBe(false)
 })
 
-test('blank is nothing but white space', () => {
-  fc.assert(
+test('blank is nothing but white space', async () => {
+  await fc.assert(
     fc.property(texts, (text) => {
       expect(over(isBlank, text)).toBe(text.trim() === '')
     }),
   )
 })
 
-test('a pipe is found', () => {
-  fc.assert(
+test('a pipe is found', async () => {
+  await fc.assert(
     fc.property(texts, (text) => {
       expect(over(hasPipe, text)).toBe(text.includes('|'))
     }),

@@ -16,5 +16,5 @@ test('a lock sends a heartbeat every ten seconds until its disposal', async () =
   clock.advance(35_000)
   locked[Symbol.dispose]()
   expect(clock.timers).toBe(0)
-  expect(inputs.map((input) => String(input.read()))).toEqual(['\n\n\n', '\n\n\n'])
+  expect(inputs.map((input) => String(input.read(input.readableLength)))).toEqual(['\n\n\n', '\n\n\n'])
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Copies } from '../../../src/ops/migrate/copies.ts'
 
@@ -15,8 +15,8 @@ const queues = fc
     )
   })
 
-test('positions, gaps and counts agree with a walk over the messages', () => {
-  fc.assert(
+test('positions, gaps and counts agree with a walk over the messages', async () => {
+  await fc.assert(
     fc.property(queues, fc.nat(10), fc.nat(10), (queue, position, consumed) => {
       const copies = new Copies<string>(new Set())
       for (const [at, copy] of queue.entries()) if (copy) copies.add('q', at, { ...copy, digest: '' })

@@ -1,5 +1,5 @@
 /** The five sentences at the head of `src/ops/resend/resend.ts`. The oracle knows only what the clients wrote, and in which history. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Prng } from '../../../src/base/prng.ts'
@@ -118,7 +118,7 @@ async function checkContract(seed: number): Promise<void> {
 }
 
 test('every lost message and entry returns once, in order, to every reader', async () => {
-  await fc.assert(fc.asyncProperty(fc.noBias(fc.nat()), checkContract), { numRuns: 6, endOnFailure: true })
+  await fc.assert(fc.property(fc.noBias(fc.nat()), checkContract), { numRuns: 6, endOnFailure: true })
 }, 300_000)
 
 test('two histories with the same cluster id, term, positions and bytes have different origins', async () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BytesError, Writer } from '../../../src/base/bytes.ts'
 import { GROUP_CLIENT_CALL } from '../../../src/frontends/grpc/legacy/client-call.ts'
@@ -30,8 +30,8 @@ function expectReadBack<Value>(codec: Codec<Value>, value: Value): void {
   expect(codec.decode(joined(codec.encode(value)))).toEqual(value)
 }
 
-test('every call and report is read back', () => {
-  fc.assert(
+test('every call and report is read back', async () => {
+  await fc.assert(
     fc.property(caller, report, text, id, fc.uint8Array(), (caller, report, path, id, request) => {
       expectReadBack(WATCH_CALL.request, { version: id, from: { id, peer: path } })
       expectReadBack(WATCH_CALL.reply, { version: id, report })
@@ -43,7 +43,7 @@ test('every call and report is read back', () => {
   )
 })
 
-test('random, damaged and truncated bytes throw nothing but BytesError', () => {
+test('random, damaged and truncated bytes throw nothing but BytesError', async () => {
   const valid = fc.oneof(
     fc.uint8Array({ maxLength: 64 }),
     report.map((one) => joined(WATCH_CALL.reply.encode({ version: 1, report: one }))),
@@ -62,7 +62,7 @@ test('random, damaged and truncated bytes throw nothing but BytesError', () => {
     METHOD_CALL.request.decode,
     (bytes: Uint8Array) => openFrame('cluster', LINK_TO_LEADER, bytes),
   ]
-  fc.assert(
+  await fc.assert(
     fc.property(valid, fc.array(fc.tuple(fc.nat(), fc.nat(255))), fc.nat(8), (original, edits, cut) => {
       const bytes = original.slice(0, Math.max(1, original.length - cut))
       for (const [at, value] of edits.slice(0, 3)) bytes[at % bytes.length] = value

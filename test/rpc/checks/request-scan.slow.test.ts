@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { LIST_ITEMS_MAX, REQUEST_DEPTH_MAX, REQUEST_FIELDS_MAX } from '../../../src/base/limits.ts'
 import { WIRE_BYTES, WIRE_VARINT } from '../../../src/base/encoding/wire.ts'

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { connect } from 'node:http2'
 import { socketPair } from './support/socket-pair.ts'
 import { expect, test } from 'vitest'
@@ -44,7 +44,7 @@ const step = fc.oneof(
 
 test('never more than both windows is sent, and everything arrives in order in the end', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
       const world = await World.opened()
       const ledger = new Ledger()
       const written = new Map<number, Buffer[]>()
@@ -116,7 +116,7 @@ test('streams take turns', async () => {
 
 test('a client of node:http2 echoes bodies of any sizes, read as fast or slow as it likes', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.array(fc.oneof(fc.nat(100), fc.nat(200_000)), { maxLength: 4 }), {
         minLength: 1,
         maxLength: 5,

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type FrameSink, FrameParser } from '../../../src/rpc/http2/frame-parser.ts'
 import { ConnectionError, Flag, Http2Code } from '../../../src/rpc/http2/protocol.ts'
@@ -60,14 +60,14 @@ test('frames are what they are, wherever the bytes are cut', () => {
   expect(notesOf([...several].map((byte) => Buffer.of(byte)))).toEqual(whole)
 })
 
-test('frames of any kind in pieces of any size are what they are', () => {
+test('frames of any kind in pieces of any size are what they are', async () => {
   const frames = fc.record({
     type: fc.nat(12),
     flags: fc.nat(255),
     streamId: fc.nat(0x7fff_ffff),
     payload: fc.uint8Array({ minLength: 0, maxLength: 300 }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(frames, { maxLength: 20 }), fc.array(fc.nat(200)), (list, cuts) => {
       const usable = list.filter(({ type, flags, payload }) => {
         const padded = type === 0 && (flags & Flag.padded) !== 0

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type Fields, headerBlock } from '../../../src/rpc/http2/hpack-encoder.ts'
 import { HpackDecoder } from '../../../src/rpc/http2/hpack-decoder.ts'
@@ -164,8 +164,8 @@ test.each([
   expect(refused(hex(block))).toBe(Http2Code.compressionError)
 })
 
-test('random bytes are decoded or refused, and nothing else', () => {
-  fc.assert(
+test('random bytes are decoded or refused, and nothing else', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
       expect([undefined, Http2Code.compressionError]).toContain(refused(Buffer.from(bytes)))
     }),
@@ -180,31 +180,35 @@ test('a list beyond the limit ends there and is marked, and its fields are kept 
   expect(decoder.decode(hex('be')).get('e')).toBe('f')
 })
 
-test('what a reference encodes, block after block, is decoded', () => {
+test('what a reference encodes, block after block, is decoded', async () => {
   const text = fc.string({ unit: fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code)) })
   const names = fc.oneof(fc.constantFrom('a', ':path', ':method', 'te', 'x-trace-id', 'user-agent'), text)
   const values = fc.oneof(fc.constantFrom('', '/', 'GET', 'trailers', 'v'.repeat(3000)), text)
   const lists = fc.array(fc.array(fc.tuple(names, values), { maxLength: 10 }), { maxLength: 10 })
-  fc.assert(
-    fc.property(lists, fc.infiniteStream(fc.nat(255)), (blocks: readonly Fields[], dice) => {
-      const encoder = new ReferenceEncoder(() => dice.next().value as number)
-      const decoder = new HpackDecoder(LIST_BYTES_MAX)
-      for (const fields of blocks) {
-        const list = decoder.decode(encoder.encode(fields))
-        for (const [name] of fields) {
-          expect(list.get(name)).toBe(fields.find(([other]) => other === name)?.[1])
+  await fc.assert(
+    fc.property(
+      lists,
+      fc.iterator(fc.nat(255), { minLength: Number.POSITIVE_INFINITY }),
+      (blocks: readonly Fields[], dice) => {
+        const encoder = new ReferenceEncoder(() => dice.next().value as number)
+        const decoder = new HpackDecoder(LIST_BYTES_MAX)
+        for (const fields of blocks) {
+          const list = decoder.decode(encoder.encode(fields))
+          for (const [name] of fields) {
+            expect(list.get(name)).toBe(fields.find(([other]) => other === name)?.[1])
+          }
         }
-      }
-    }),
+      },
+    ),
   )
 })
 
 describe('a literal that the previous block had at the same position', () => {
   const literal = (value: string): Buffer => Buffer.from([0, 1, 0x78, value.length, ...Buffer.from(value)])
 
-  test('is decoded from its own bytes, whatever it shares with that one', () => {
+  test('is decoded from its own bytes, whatever it shares with that one', async () => {
     const value = fc.tuple(fc.constantFrom(0, 122), fc.stringMatching(/^[ab]{0,3}$/))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(value, { maxLength: 20 }), (values) => {
         const decoder = new HpackDecoder(LIST_BYTES_MAX)
         for (const [padding, end] of values) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Fields, headerBlock, NO_TABLE } from '../../../src/rpc/http2/hpack-encoder.ts'
 import { HpackDecoder } from '../../../src/rpc/http2/hpack-decoder.ts'
@@ -13,11 +13,11 @@ test.each([
   expect(headerBlock(fields).toString('hex')).toBe(hex)
 })
 
-test('a block decodes to its fields and leaves no trace in any table', () => {
+test('a block decodes to its fields and leaves no trace in any table', async () => {
   const text = fc.string({ maxLength: 300 }).map((value) => Buffer.from(value).toString('latin1'))
   const names = fc.oneof(fc.constantFrom(':status', 'content-type', 'x'), text)
   const lists = fc.uniqueArray(fc.tuple(names, text), { selector: ([name]) => name })
-  fc.assert(
+  await fc.assert(
     fc.property(lists, (fields) => {
       const decoder = new HpackDecoder(1 << 20)
       const list = decoder.decode(headerBlock(fields))

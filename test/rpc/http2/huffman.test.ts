@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { huffmanText } from '../../../src/rpc/http2/huffman.ts'
 import { bytesOf, CODES, EOS, huffmanEncoded } from './support/huffman-code.ts'
@@ -28,8 +28,8 @@ test('each octet is decoded, alone and behind and before each other one', () => 
   }
 })
 
-test('any octets are decoded, wherever they lie', () => {
-  fc.assert(
+test('any octets are decoded, wherever they lie', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(9), fc.nat(9), (octets, before, behind) => {
       const code = huffmanEncoded(octets)
       const bytes = Buffer.concat([Buffer.alloc(before, 0xff), code, Buffer.alloc(behind, 0xff)])
@@ -74,8 +74,8 @@ describe('what is refused', () => {
   })
 })
 
-test('of all bytes, only those that it would encode again are taken', () => {
-  fc.assert(
+test('of all bytes, only those that it would encode again are taken', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
       const text = decoded(bytes)
       if (text === undefined) return

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { TokenBucket } from '../../../src/rpc/http2/token-bucket.ts'
 
@@ -13,8 +13,8 @@ test('a burst goes, then so many a second, and rest saves up no more than a burs
   expect(takes(4)).toEqual([true, true, true, false])
 })
 
-test('over any time no more go than the burst and the rate allow', () => {
-  fc.assert(
+test('over any time no more go than the burst and the rate allow', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(300), { maxLength: 200 }), (pauses) => {
       let now = 0
       const bucket = new TokenBucket(5, 10, () => now)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Aborter } from '../../../src/base/signal.ts'
 import {
@@ -156,7 +156,7 @@ test('every refusal is counted, and few are logged', () => {
   expect([budget.refused.total, logger.phrases.length]).toEqual([150, 2])
 })
 
-test('the budget is the sum of what the calls hold, and never above its limit', () => {
+test('the budget is the sum of what the calls hold, and never above its limit', async () => {
   const step = fc.tuple(fc.nat(5), fc.oneof(fc.nat(4 * MIB), fc.nat(100_000), fc.constant(0)), fc.nat(700))
   const property = fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
     const { clock, budget, holder } = world()
@@ -168,7 +168,7 @@ test('the budget is the sum of what the calls hold, and never above its limit', 
       expect(budget.usedBytes).toBeLessThanOrEqual(budget.limitBytes)
     }
   })
-  fc.assert(property, { seed: 38, numRuns: 50 })
+  await fc.assert(property, { seed: 38, numRuns: 50 })
 })
 
 test.each([

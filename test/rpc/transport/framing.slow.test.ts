@@ -15,9 +15,9 @@ function cut(bytes: Buffer, sizes: readonly number[]): Buffer[] {
   return [...parts, bytes.subarray(at)]
 }
 
-test('messages come out as they went in, however their bytes are cut', () => {
+test('messages come out as they went in, however their bytes are cut', async () => {
   const sizes = fc.array(fc.oneof(fc.nat(20), fc.nat(70_000)), { maxLength: 12 })
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.array(fc.nat(40_000)), (messageSizes, cuts) => {
       const messages = messageSizes.map((size, at) => Buffer.alloc(size, at))
       const written = [...chunksOf(messages)]
@@ -113,9 +113,9 @@ test('messages that already follow their prefixes are written without a copy', (
   expect(chunks[1]?.bytes.buffer).toBe(items[0]?.buffer)
 })
 
-test('framed messages that were dropped, shortened or replaced are written as they are now', () => {
+test('framed messages that were dropped, shortened or replaced are written as they are now', async () => {
   const changes = fc.constantFrom('none', 'none', 'none', 'drop', 'shorten', 'replace')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.constantFrom(1, 5_000, 20_000, 40_000), changes)), (plan) => {
       const sizes = plan.map(([size]) => size)
       const others = framedInPlace(sizes)

@@ -38,8 +38,8 @@ describe('grpc-message', () => {
     expect(percentEncoded('a plain (text), with: marks~')).toBe('a plain (text), with: marks~')
   })
 
-  test('is visible ASCII and can be read back', () => {
-    fc.assert(
+  test('is visible ASCII and can be read back', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), (text) => {
         const encoded = percentEncoded(text)
         expect(encoded).toMatch(/^[ -~]*$/)

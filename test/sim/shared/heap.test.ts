@@ -3,8 +3,8 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Heap } from './heap.ts'
 
-test('values come out in the order of their keys, between any pushes', () => {
-  fc.assert(
+test('values come out in the order of their keys, between any pushes', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.integer(), { nil: null })), (steps) => {
       const heap = new Heap<number>()
       const model: number[] = []

@@ -56,5 +56,5 @@ packages() {
 version() { declare -f debian "$@" | cksum; }
 
 once host "$(version host)"
-once base "$(version base)"
-once packages "$(version base packages) $(cksum <package-lock.json)"
+once base "$(version base) $node"
+once packages "$(version base packages) $node $(cksum <package-lock.json)"

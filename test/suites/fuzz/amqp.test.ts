@@ -1,5 +1,5 @@
 /** The AMQP codec under arbitrary input. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeControl, decodePerformative, decodeSasl } from '../../../src/frontends/amqp/codec/decode.ts'
 import { encodeControl, encodeFrame, encodeSasl } from '../../../src/frontends/amqp/codec/encode.ts'
@@ -34,13 +34,13 @@ function attempt<T>(Refusal: new (...args: never[]) => Error, run: () => T): T |
   }
 }
 
-test('a damaged body is refused, or decodes to something that can be sent back unchanged', () => {
+test('a damaged body is refused, or decodes to something that can be sent back unchanged', async () => {
   const controls = fc
     .uint8Array({ maxLength: 32 })
     .map((txnId) => encodeControl({ type: 'discharge', txnId, fail: true }))
   const bodies = fc.oneof({ arbitrary: frames.map((frame) => frame.subarray(8)), weight: 9 }, controls)
   const counts = { decoded: 0, refused: 0 }
-  fc.assert(
+  await fc.assert(
     fc.property(bodies, damage, (whole, damaged) => {
       const body = damaged(Buffer.from(whole))
       attempt(ProtocolFault, () => decodeSasl(body))
@@ -57,12 +57,12 @@ test('a damaged body is refused, or decodes to something that can be sent back u
   expect(Math.min(counts.decoded, counts.refused)).toBeGreaterThan(1_000)
 })
 
-test('however a damaged stream is cut, it has the same frames and the same refusal', () => {
+test('however a damaged stream is cut, it has the same frames and the same refusal', async () => {
   const framesOf = (chunks: readonly Uint8Array[]): unknown[] => {
     const reader = new FrameReader()
     const found: unknown[] = []
     const drain = (): true => {
-      for (let frame: Frame | undefined; (frame = reader.next(FRAME_BYTES_MAX)); )
+      for (let frame: Frame | undefined; (frame = reader.next(FRAME_BYTES_MAX));)
         found.push([frame.isSasl, frame.channel, Buffer.from(frame.body).toString('hex')])
       return true
     }
@@ -72,7 +72,7 @@ test('however a damaged stream is cut, it has the same frames and the same refus
     }
     return found
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(frames, { minLength: 1 }), damage, chunking, (sent, damaged, cut) => {
       const stream = damaged(Buffer.concat(sent))
       expect(framesOf(cut(stream))).toEqual(framesOf([stream]))
@@ -81,9 +81,9 @@ test('however a damaged stream is cut, it has the same frames and the same refus
   )
 })
 
-test('reading a value and skipping it end at the same place, within the bounds of the reader', () => {
+test('reading a value and skipping it end at the same place, within the bounds of the reader', async () => {
   let read = 0
-  fc.assert(
+  await fc.assert(
     fc.property(likelyBytes, (bytes) => {
       const padded = Uint8Array.of(0xff, ...bytes, ...new Uint8Array(300).fill(CODE.null))
       const [skipper, reader] = [new AmqpReader(bytes), new AmqpReader(padded, 1, 1 + bytes.length)]

@@ -3,7 +3,7 @@
  * a `BrokerError`, and writes only files of a data directory, no larger than the backup.
  */
 import { Readable } from 'node:stream'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, expect, test } from 'vitest'
 import { restoreBackup } from '../../../src/backup/backup-restore.ts'
 import { saveBackup } from '../../../src/backup/backup-save.ts'
@@ -126,7 +126,7 @@ test('the unchanged file verifies and restores', async () => {
 })
 
 test('a file with changed bytes or another length is refused', { timeout: 120_000 }, async () => {
-  const property = fc.asyncProperty(edits, fc.nat(), fc.nat(2), async (changes, at, how) => {
+  const property = fc.property(edits, fc.nat(), fc.nat(2), async (changes, at, how) => {
     const cut = file.subarray(0, at % file.length)
     const bytes = [edited(file, changes), cut, Buffer.concat([file, cut, Buffer.of(0)])][how] ?? cut
     expect(Object.values(await attempt(bytes))).not.toContain('ok')
@@ -152,7 +152,7 @@ test('a manifest with made-up fields gives a result or a refusal', { timeout: 12
     }),
     fc.record({ members: fc.array(numbers), group: fc.constantFrom('../../x', '/', '\0', '') }),
   )
-  const property = fc.asyncProperty(changes, async (change) => {
+  const property = fc.property(changes, async (change) => {
     const { restored } = await attempt(encode(frames, { ...manifest, ...change }))
     // A member whose vote is of an older term than its log must never start.
     if ('tail' in change && change.tail.lastTerm !== manifest.term) expect(restored).not.toBe('ok')
@@ -161,7 +161,7 @@ test('a manifest with made-up fields gives a result or a refusal', { timeout: 12
 })
 
 test('frames that are missing, doubled or misplaced are refused by both', { timeout: 120_000 }, async () => {
-  const property = fc.asyncProperty(fc.nat(), fc.nat(), numbers, fc.nat(3), async (a, b, position, how) => {
+  const property = fc.property(fc.nat(), fc.nat(), numbers, fc.nat(3), async (a, b, position, how) => {
     const changed = [...frames]
     const at = a % frames.length
     const frame = frames[at]
@@ -178,7 +178,7 @@ test('frames that are missing, doubled or misplaced are refused by both', { time
 
 test('changed, shortened and foreign rows are refused by both', { timeout: 120_000 }, async () => {
   const bytes = fc.uint8Array({ maxLength: 24 })
-  const property = fc.asyncProperty(fc.nat(), edits, bytes, fc.nat(3), async (n, changes, other, how) => {
+  const property = fc.property(fc.nat(), edits, bytes, fc.nat(3), async (n, changes, other, how) => {
     const changed = withRows((rows) => {
       const [key, value] = rows[n % rows.length] ?? [other, other]
       const made: BackupRow[] = [
@@ -196,7 +196,7 @@ test('changed, shortened and foreign rows are refused by both', { timeout: 120_0
 })
 
 test('changed log records are never restored', { timeout: 120_000 }, async () => {
-  const property = fc.asyncProperty(fc.nat(400), fc.integer({ min: 1, max: 255 }), async (at, mask) => {
+  const property = fc.property(fc.nat(400), fc.integer({ min: 1, max: 255 }), async (at, mask) => {
     const changed = frames.map((frame) =>
       frame.type === 'log' ? { ...frame, bytes: edited(frame.bytes, [[at, mask]]) } : frame,
     )

@@ -2,7 +2,7 @@
  * Requests that no client would send, to the facade on a real broker. Whatever comes: an answer or a gRPC error,
  * no crash, nothing left behind, and no change of the state by what was refused.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { callsOf, codecOf } from '../../../src/rpc/protos.ts'
@@ -122,33 +122,30 @@ test(`${REQUESTS} requests made up get an answer each, and refused ones change n
   let refused = 0
   let rounds = 0
   let warmBytes = 0
-  const round = fc.asyncProperty(
-    fc.array(one, { minLength: AT_ONCE, maxLength: AT_ONCE }),
-    async (requests) => {
-      // One at a time now and then, when nothing else is under way: what was refused then must have changed nothing.
-      const alone = rounds++ % 4 === 0
-      if (rounds === Math.ceil(REQUESTS / AT_ONCE / 5)) warmBytes = neededBytes()
-      if (alone) await sim.run(1_000, 50)
-      const size = alone ? 1 : AT_ONCE
-      for (let at = 0; at < requests.length; at += size) {
-        // A claim may follow the answer of a receive whose time was over, and is given back.
-        if (alone) await sim.run(100, 50)
-        const before = alone ? stateOf(sim) : ''
-        const some = requests.slice(at, at + size)
-        const answers = some.map(({ path, request }) =>
-          codeOf(path, facade.call(path, request, 'client', 2_000)),
-        )
-        const got = await sim.finish(Promise.all(answers), 50)
-        for (const [i, code] of got.entries()) {
-          const key = `${some[i]?.path.split('/').at(-1)} ${code}`
-          codes.set(key, (codes.get(key) ?? 0) + 1)
-        }
-        if (!alone || !got.every(isRefusal)) continue
-        refused += got.length
-        expect(stateOf(sim), some.map(({ path }, i) => `${path} ${got[i]}`).join(', ')).toBe(before)
+  const round = fc.property(fc.array(one, { minLength: AT_ONCE, maxLength: AT_ONCE }), async (requests) => {
+    // One at a time now and then, when nothing else is under way: what was refused then must have changed nothing.
+    const alone = rounds++ % 4 === 0
+    if (rounds === Math.ceil(REQUESTS / AT_ONCE / 5)) warmBytes = neededBytes()
+    if (alone) await sim.run(1_000, 50)
+    const size = alone ? 1 : AT_ONCE
+    for (let at = 0; at < requests.length; at += size) {
+      // A claim may follow the answer of a receive whose time was over, and is given back.
+      if (alone) await sim.run(100, 50)
+      const before = alone ? stateOf(sim) : ''
+      const some = requests.slice(at, at + size)
+      const answers = some.map(({ path, request }) =>
+        codeOf(path, facade.call(path, request, 'client', 2_000)),
+      )
+      const got = await sim.finish(Promise.all(answers), 50)
+      for (const [i, code] of got.entries()) {
+        const key = `${some[i]?.path.split('/').at(-1)} ${code}`
+        codes.set(key, (codes.get(key) ?? 0) + 1)
       }
-    },
-  )
+      if (!alone || !got.every(isRefusal)) continue
+      refused += got.length
+      expect(stateOf(sim), some.map(({ path }, i) => `${path} ${got[i]}`).join(', ')).toBe(before)
+    }
+  })
   await fc.assert(round, { numRuns: REQUESTS / AT_ONCE, seed: SEED, endOnFailure: true })
   expect(refused).toBeGreaterThan(REQUESTS / 10)
   const failures = [...codes.keys()].filter((key) => /(undefined|50001)$/.test(key)).sort()
@@ -172,7 +169,7 @@ test('telemetry streams with made-up commands end well or with INVALID_ARGUMENT,
   )?.requests
   if (requests === undefined) throw new Error('the service has telemetry')
   const ends = new Map<string, number>()
-  const round = fc.asyncProperty(fc.array(requests, { minLength: 1, maxLength: 3 }), async (commands) => {
+  const round = fc.property(fc.array(requests, { minLength: 1, maxLength: 3 }), async (commands) => {
     const stream = new FakeStream()
     for (const command of commands) stream.push(command)
     stream.halfClose()
@@ -204,7 +201,7 @@ test('made-up requests to the Admin service get an answer each, and refused ones
   const calls = fuzzedCalls('apache.rocketmq.v2.Admin', words)
   const one = fc.oneof(...calls.map(({ path, requests }) => requests.map((request) => ({ path, request }))))
   const codes = new Map<string, number>()
-  const round = fc.asyncProperty(one, async ({ path, request }) => {
+  const round = fc.property(one, async ({ path, request }) => {
     const before = stateOf(sim)
     const code = await sim.finish(codeOf(path, facade.call(path, request)))
     const key = `${path.split('/').at(-1)} ${code}`
@@ -231,7 +228,7 @@ test.for(['Admin', 'Query', 'Transactions', 'Clients', 'Members', 'Ledger', 'Sto
     const calls = fuzzedCalls(`dledger.v1.${service}`, known).filter(({ path }) => unary.has(path))
     const one = fc.oneof(...calls.map(({ path, requests }) => requests.map((request) => ({ path, request }))))
     let answered = 0
-    const round = fc.asyncProperty(one, async ({ path, request }) => {
+    const round = fc.property(one, async ({ path, request }) => {
       const before = stateOf(sim)
       try {
         await sim.finish(facade.call(path, request))

@@ -2,7 +2,7 @@
  * Frames that no client would send, to the HTTP/2 connection of the server. Whatever comes: the connection goes
  * on and serves the next request, or it is ended with GOAWAY; nothing is thrown and no stream is left behind.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Flag, FrameType } from '../../../src/rpc/http2/protocol.ts'
 import {
@@ -79,7 +79,7 @@ function idOf(at: number): number {
 
 test(`${FRAMES} frames made up end a connection or leave it whole`, { timeout: 600_000 }, async () => {
   let alive = 0
-  const run = fc.asyncProperty(
+  const run = fc.property(
     fc.array(frames, { minLength: FRAMES_A_RUN, maxLength: FRAMES_A_RUN }),
     async (list) => {
       const world = await World.opened()

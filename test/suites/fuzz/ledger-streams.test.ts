@@ -1,5 +1,5 @@
 /** Made-up requests on the streams of the ledger service, against a model of what the ledger then holds. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { LedgerCalls } from '../../../src/rpc/generated/ledger-types.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
@@ -82,7 +82,7 @@ test('every request of an AppendStream gets one result, and the ledger holds exa
   })
   const model: string[] = []
   const codes = new Set<string>()
-  const property = fc.asyncProperty(streams, async (requests) => {
+  const property = fc.property(streams, async (requests) => {
     const stream = new FakeStream()
     for (const request of requests) stream.push(request)
     stream.halfClose()
@@ -116,7 +116,7 @@ test('a made-up Read gives consecutive entries within its bounds, or a refusal',
   }
   await unary('Trim', { ledger: 'l', firstIndex: 6 })
   let served = 0
-  const property = fc.asyncProperty(requestsOf('Read'), async (request) => {
+  const property = fc.property(requestsOf('Read'), async (request) => {
     const entries = await read(request).catch((error: unknown) => {
       if (!(error instanceof GrpcFailure)) throw error
       const codes: number[] = [GrpcCode.INVALID_ARGUMENT, GrpcCode.NOT_FOUND, GrpcCode.OUT_OF_RANGE]

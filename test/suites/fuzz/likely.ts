@@ -1,5 +1,5 @@
 /** Requests that a client could send, to topics of every kind: made-up ones nearly never do what needs many right fields. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { codecOf } from '../../../src/rpc/protos.ts'
 
 const PACKAGE = 'apache.rocketmq.v2'

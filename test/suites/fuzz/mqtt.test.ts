@@ -1,7 +1,7 @@
 /** Whole MQTT connections under arbitrary input, and the memory of idle ones. */
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { generate } from 'mqtt-packet'
 import { expect, test } from 'vitest'
 import { onDefect } from '../../../src/base/health/defects.ts'
@@ -40,7 +40,7 @@ test('arbitrary input costs only its own connection, and leaves nothing behind',
   )
   let rounds = 0
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(streams, { minLength: 1, maxLength: 3 }),
       fc.integer({ min: 1, max: 8 }),
       async (inputs, pace) => {

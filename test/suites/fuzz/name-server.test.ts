@@ -1,5 +1,5 @@
 /** Made-up requests to a name server: an answer or a refusal, which changes nothing, and bounded memory. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { startNameServer } from '../../../src/namesrv/server.ts'
 import { nameService } from '../../../src/namesrv/service.ts'
@@ -59,7 +59,7 @@ test('made-up requests get an answer each, refused ones change nothing, and all 
   const calls = fuzzedCalls(SERVICE, ['c1', 'broker-0', 'hello', 'a\nb', '127.0.0.1:1'])
   const one = fc.oneof(...calls.map(({ path, requests }) => requests.map((request) => ({ path, request }))))
   let registered = 0
-  const property = fc.asyncProperty(one, async ({ path, request }) => {
+  const property = fc.property(one, async ({ path, request }) => {
     server.clock.advance(1_000)
     const before = await server.groups()
     const response = await server.call(path, request)

@@ -1,6 +1,6 @@
 /** Requests of a service made up from its definition: well-formed ones with any values, and broken ones. */
 import { loadSync, type MessageTypeDefinition, type ServiceDefinition } from '@grpc/proto-loader'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { PROTO_FOLDER } from '../../../src/rpc/proto-files.ts'
 
 /** What the loader says of a field. */

@@ -29,7 +29,7 @@ export class ControlPlane {
     this.url = `https://127.0.0.1:${port}`
     const token = randomUUID()
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-    this.write('key', String(privateKey.export({ type: 'sec1', format: 'pem' })))
+    this.write('key', privateKey.export({ type: 'sec1', format: 'pem' }))
     this.write('tokens', `${token},admin,1,system:masters`)
     this.write(
       'config',

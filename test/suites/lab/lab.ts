@@ -27,7 +27,7 @@ export const CHECKOUT_PATH = '/opt/checkout'
 /** Debian 12 has systemd 252, and Debian 11 has 247. */
 export type DebianRelease = 'bookworm' | 'bullseye'
 
-const PACKAGES = 'systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps'
+const PACKAGES = 'systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps,libatomic1'
 const PATH = '/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 const WAIT = { timeout: 180_000, interval: 500 }
 const LOG_LINES = 30

@@ -1,4 +1,4 @@
-/** A smoke test on the Node that runs it. `.ci/run --full` repeats it for each recommended version. */
+/** A smoke test on the Node that runs it. */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'

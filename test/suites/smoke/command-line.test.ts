@@ -72,7 +72,7 @@ test.each([
     `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '18.20.4' } })`,
   )
   const { status, stdout, stderr } = run('-r', old, join(BIN, '..', program), '--help')
-  expect(stdout + stderr).toBe('dledger needs Node 20.15.0 or newer, this is 18.20.4: see nodejs.org\n')
+  expect(stdout + stderr).toBe('dledger needs Node 26 or newer, this is 18.20.4: see nodejs.org\n')
   expect(status).toBe(code)
 })
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { eachOnce, EVERYTHING, kindOf, schedule } from '../../../jepsen-like/nemesis/schedule.ts'
 import { commandLine, commandOf } from '../../../jepsen-like/options.ts'
@@ -17,8 +17,8 @@ test('a seed gives the same faults each time, another seed others', () => {
   expect(of(7)).not.toBe(of(8))
 })
 
-test('faults follow each other without overlap, end before the run, and are of different groups', () => {
-  fc.assert(
+test('faults follow each other without overlap, end before the run, and are of different groups', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 1e9 }), fc.integer({ min: 0, max: 300_000 }), (seed, runMs) => {
       const steps = schedule(new Prng(seed), KINDS, runMs)
       for (const [n, { at, holdMs, names }] of steps.entries()) {

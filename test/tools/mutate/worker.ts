@@ -4,8 +4,15 @@
  */
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
-import { type Suite, startTests, type Task, type Test } from '@vitest/runner'
-import { type SerializedConfig, TestRunner, vi } from 'vitest'
+import {
+  type SerializedConfig,
+  type RunnerTestSuite as Suite,
+  type RunnerTask as Task,
+  type RunnerTestCase as Test,
+  TestRunner,
+  vi,
+} from 'vitest'
+import { startTests } from 'vitest/internal/browser'
 import { PROBES, Probes } from './probes.ts'
 import type { StartedTest, TestRequest, TestRun, TestTrace } from './tester.ts'
 

@@ -110,7 +110,7 @@ class DescriptorChannel {
 }
 
 function socketOn(handle: IpcPipe): Socket {
-  return new Socket({ handle, manualStart: true } as SocketConstructorOpts)
+  return new Socket({ handle, manualStart: true } as unknown as SocketConstructorOpts)
 }
 
 function handleOf(socket: Socket): TcpHandle | undefined {

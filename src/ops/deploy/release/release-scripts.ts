@@ -61,8 +61,11 @@ export const UPLOADED_NODE = `${STAGE}/node/node`
 /** Reads a compressed Node from standard input. `origin` names it, and `remedy` follows its failure. */
 export function nodeScript(origin: string, remedy: string): string {
   return `mkdir ${STAGE}/node; gzip -d >${UPLOADED_NODE}; chmod +x ${UPLOADED_NODE}
-said=$(${UPLOADED_NODE} --version 2>&1) || fail "the user ${SERVICE_USER} has no supported Node, and that of ${origin} does not run on this host ($(uname -m)): \${said#${UPLOADED_NODE}: }
-  ${remedy}"`
+said=$(${UPLOADED_NODE} --version 2>&1) && exit
+remedy=${shellWord(remedy)}
+case $said in *libatomic.so*) remedy='Install the package libatomic1 on the host (libatomic on RHEL).' ;; esac
+fail "the user ${SERVICE_USER} has no supported Node, and that of ${origin} does not run on this host ($(uname -m)): \${said#${UPLOADED_NODE}: }
+  $remedy"`
 }
 
 /** Reads a compressed archive of `npm run archive` from standard input. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import rhea from 'rhea'
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../../src/base/errors.ts'
@@ -164,10 +164,10 @@ test.each([
   expect(truthOf(selector, storedAmqp({ message_id: id as string }))).toBe(true)
 })
 
-test('LIKE agrees with a regular expression', () => {
+test('LIKE agrees with a regular expression', async () => {
   const of = (...units: string[]): fc.Arbitrary<string> =>
     fc.string({ unit: fc.constantFrom(...units), maxLength: 6 })
-  fc.assert(
+  await fc.assert(
     fc.property(of('a', '😀', '%', '_'), of('a', '😀', '\n'), (pattern, text) => {
       const model = new RegExp(`^${pattern.replaceAll('_', '.').replaceAll('%', '.*')}$`, 'su')
       expect(likeMatcher(pattern)?.(text)).toBe(model.test(text))
@@ -180,9 +180,9 @@ test('LIKE ends on a pattern that takes a backtracking matcher exponential time'
   expect(likeMatcher(`${'%a'.repeat(2_000)}%b`)?.('a'.repeat(16_000))).toBe(false)
 })
 
-test('any sequence of tokens is refused with a position, or is evaluated', () => {
+test('any sequence of tokens is refused with a position, or is evaluated', async () => {
   const words = "seven text yes raw missing 1 0 1.5f 'a' ' ( ) , = < + - / NOT AND OR IS NULL IN LIKE BETWEEN"
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...words.split(' ')), { maxLength: 6 }), (tokens) => {
       try {
         parseSelector(tokens.join(' ')).matches(MESSAGE)

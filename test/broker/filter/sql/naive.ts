@@ -2,7 +2,7 @@
  * A second, slow evaluator of SQL filters, written from the rules alone and after the way Java works: values
  * have classes, conversions throw. It renders its expressions too, so that parsing is compared as well.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { unreachable } from '../../../../src/base/assert.ts'
 
 /** An expression as a person would write it down as a tree. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compileSql } from '../../../../src/broker/filter/sql/evaluate.ts'
 import { parseSql } from '../../../../src/broker/filter/sql/parse.ts'
@@ -70,7 +70,7 @@ describe('the cost of a filter is bounded', () => {
     expect(parseSql(many(100, '(a = 1)', ' AND ')).type).toBe('all')
   })
 
-  test('whatever the text is made of, reading it takes time in proportion', () => {
+  test('whatever the text is made of, reading it takes time in proportion', async () => {
     const parts = [
       '(',
       ')',
@@ -91,7 +91,7 @@ describe('the cost of a filter is bounded', () => {
       '=',
     ]
     const text = fc.array(fc.constantFrom(...parts), { minLength: 1, maxLength: 3 })
-    fc.assert(
+    await fc.assert(
       fc.property(text, (pattern) => {
         const sql = pattern.join('').repeat(3_000).slice(0, 16_000)
         expect(readsOf(sql, READS_PER_CHARACTER_MAX * sql.length)).toBeGreaterThan(0)
@@ -124,7 +124,7 @@ function legalOrNot(sql: string): TruthNode | SqlFault {
   }
 }
 
-test('no text makes the parser fail otherwise than with a place in the text', () => {
+test('no text makes the parser fail otherwise than with a place in the text', async () => {
   const words = fc.constantFrom(
     ..."a|b|NOT|AND|OR|BETWEEN|IN|TRUE|FALSE|NULL|IS|CONTAINS|STARTSWITH|ENDSWITH|1|2.5|1e9|'x'|'|(|)|,|=|<>|<|>|>=|+|-|--|/*|\n|é".split(
       '|',
@@ -134,7 +134,7 @@ test('no text makes the parser fail otherwise than with a place in the text', ()
     fc.string({ unit: 'grapheme', maxLength: 60 }),
     fc.array(words, { maxLength: 30 }).map((list) => list.join(' ')),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (sql) => {
       const result = legalOrNot(sql)
       if (!(result instanceof SqlFault)) return
@@ -145,8 +145,8 @@ test('no text makes the parser fail otherwise than with a place in the text', ()
   )
 })
 
-test('an expression is what the slow evaluator says', () => {
-  fc.assert(
+test('an expression is what the slow evaluator says', async () => {
+  await fc.assert(
     fc.property(expressions, propertySets, (expression, properties) => {
       const { names, evaluate } = compileSql(parseSql(sqlOf(expression)))
       const truth = evaluate(names.map((name) => properties[name] ?? null))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { PolicyEntry, User } from '../../../../src/base/access/access.ts'
 import {
@@ -264,12 +264,12 @@ describe('any history', () => {
     fc.tuple(names, fc.option(decisions), resources).map((args) => unset(...args)),
   )
 
-  test('gives the state of a plain model, and the same digest with or without writes and restarts', () => {
+  test('gives the state of a plain model, and the same digest with or without writes and restarts', async () => {
     const steps = fc.array(fc.tuple(commands, fc.constantFrom('none', 'none', 'drain', 'restart')), {
       minLength: 10,
       maxLength: 40,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (history) => {
         const [steady, restarted] = [started(), started()]
         const model = new Map([
@@ -292,12 +292,12 @@ describe('any history', () => {
     )
   })
 
-  test('with damaged commands leaves a valid state that can be reloaded', () => {
+  test('with damaged commands leaves a valid state that can be reloaded', async () => {
     const damage = fc.array(fc.tuple(commands, fc.nat(), fc.integer({ min: 1, max: 255 })), {
       minLength: 20,
       maxLength: 40,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(damage, (history) => {
         const harness = started()
         for (const [command, at, mask] of history) {

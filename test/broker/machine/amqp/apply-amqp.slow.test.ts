@@ -88,9 +88,9 @@ test('a JMS group that reads no topic yet cannot become FIFO', () => {
   expect(scene.one({ type: 'updateGroup', ...group, attemptsMax: 5 }).type).toBe('group')
 })
 
-test('after any commands the invariants hold, and a member that restarts agrees with one that does not', () => {
+test('after any commands the invariants hold, and a member that restarts agrees with one that does not', async () => {
   const seen = new Set<string>()
-  fc.assert(
+  await fc.assert(
     fc.property(fc.noShrink(fc.nat()), (seed) => {
       const random = new Prng(seed)
       const source = new AnyCommands(random)

@@ -160,8 +160,8 @@ describe('a deletion or reset in steps', () => {
     expect(kinds).toEqual(expect.arrayContaining([...BULK_ITEM_KINDS]))
   })
 
-  test('does so after any history', () => {
-    fc.assert(
+  test('does so after any history', async () => {
+    await fc.assert(
       fc.property(steps(80), fc.constantFrom<Mix>('all', 'returns'), fc.nat(), (list, mix, pick) => {
         const scene = new Harness()
         const actor = new Actor(mix)

@@ -1,5 +1,5 @@
 /** Random mixes of classic and gRPC commands keep the invariants, and a restart at any point changes nothing. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type LogPosition, millis, queueOffset } from '../../../../src/base/brand.ts'
 import type { Command, Timer } from '../../../../src/broker/machine/commands.ts'
@@ -120,7 +120,7 @@ const STEPS: readonly [(draw: Draw) => Command, ...((draw: Draw) => Command)[]] 
     ),
 ]
 
-test('a machine that restarts gives the replies and the digest of one that replays the whole log', () => {
+test('a machine that restarts gives the replies and the digest of one that replays the whole log', async () => {
   const step = fc.tuple(fc.nat(STEPS.length - 1), fc.nat(11), fc.nat(5), fc.nat(9))
   const levels = fc.constantFrom(CLASSIC_LEVEL, 9)
   const property = fc.property(levels, fc.array(step, { minLength: 40, maxLength: 80 }), (level, steps) => {
@@ -140,7 +140,7 @@ test('a machine that restarts gives the replies and the digest of one that repla
     harness.restart()
     expect([harness.digest, harness.tableDigest()]).toEqual([whole.digest, whole.digest])
   })
-  fc.assert(property, { numRuns: 100, endOnFailure: true })
+  await fc.assert(property, { numRuns: 100, endOnFailure: true })
 })
 
 test('a timer that was moved up keeps its bytes and its queue', () => {

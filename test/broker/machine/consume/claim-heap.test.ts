@@ -18,11 +18,11 @@ function all(heap: ClaimHeap<Item>): Item[] {
 }
 
 describe('claims come out', () => {
-  test('by time, then by offset, each once, however they moved', () => {
+  test('by time, then by offset, each once, however they moved', async () => {
     const moves = fc.array(fc.tuple(fc.nat({ max: 40 }), fc.nat({ max: 20 }), fc.boolean()), {
       maxLength: 400,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(moves, (list) => {
         const heap = new ClaimHeap<Item>()
         const live = new Map<number, Item>()

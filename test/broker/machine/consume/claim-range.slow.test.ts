@@ -156,9 +156,9 @@ function observed({ machine }: Scene, max: number): string {
   ])
 }
 
-test('ranges give the replies and views of single claims, and the same digest after restarts', () => {
+test('ranges give the replies and views of single claims, and the same digest after restarts', async () => {
   let mixedStates = 0
-  fc.assert(
+  await fc.assert(
     fc.property(fc.noShrink(fc.nat()), (seed) => {
       const random = new Prng(seed)
       const others = new AnyCommands(random)

@@ -12,8 +12,8 @@ const receipts = fc.record({
   deadline: fc.maxSafeNat().map((n) => n as Millis),
 })
 
-test('a handle gives back its receipt', () => {
-  fc.assert(
+test('a handle gives back its receipt', async () => {
+  await fc.assert(
     fc.property(receipts, (receipt) => {
       const handle = encodeReceiptHandle(receipt)
       expect(handle).toMatch(/^[A-Za-z0-9_-]{48}$/)
@@ -23,8 +23,8 @@ test('a handle gives back its receipt', () => {
   )
 })
 
-test('a handle with any other character in any place is no handle', () => {
-  fc.assert(
+test('a handle with any other character in any place is no handle', async () => {
+  await fc.assert(
     fc.property(
       receipts,
       fc.nat({ max: 47 }),
@@ -38,8 +38,8 @@ test('a handle with any other character in any place is no handle', () => {
   )
 })
 
-test('texts that nobody made are no handles', () => {
-  fc.assert(
+test('texts that nobody made are no handles', async () => {
+  await fc.assert(
     fc.property(fc.string({ maxLength: 60 }), (text) => {
       expect(parseReceiptHandle(text)).toBeUndefined()
     }),

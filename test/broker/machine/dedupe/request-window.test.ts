@@ -11,8 +11,8 @@ const NOW = 1_700_000_000_000 as Millis
 const { ack: ACK, claim: CLAIM, changeInvisible: CHANGE } = COMMAND_KINDS
 
 describe('an answer', () => {
-  test('of an ack comes back, however many receipts it had', () => {
-    fc.assert(
+  test('of an ack comes back, however many receipts it had', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(fc.boolean(), { maxLength: 300 }), { maxLength: 20 }), (answers) => {
         const window = new RequestWindow(new RowTracker())
         for (const [i, valid] of answers.entries()) window.rememberAck(requestKey(i), valid, NOW)

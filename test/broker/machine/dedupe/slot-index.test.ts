@@ -2,11 +2,11 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { SlotIndex } from '../../../../src/broker/machine/dedupe/slot-index.ts'
 
-test('holds what was put in and not taken out, whatever the hashes', () => {
+test('holds what was put in and not taken out, whatever the hashes', async () => {
   const actions = fc.array(fc.tuple(fc.boolean(), fc.nat({ max: 31 })), { maxLength: 200 })
   const hashes = fc.array(fc.integer(), { minLength: 32, maxLength: 32 })
   const crowded = fc.array(fc.integer({ min: 60, max: 66 }), { minLength: 32, maxLength: 32 })
-  fc.assert(
+  await fc.assert(
     fc.property(actions, fc.oneof(hashes, crowded), (list, hashOf) => {
       const index = new SlotIndex(32, (slot) => hashOf[slot] as number)
       const expected = new Set<number>()
@@ -31,7 +31,7 @@ test('a search that looks at the upper bits of hashes passes slots of others and
   for (const slot of hashes.keys()) index.insert(slot)
   const met = (hash: number): number[] => {
     const slots: number[] = []
-    for (let at = index.next(index.start(hash), hash); index.slotAt(at) >= 0; ) {
+    for (let at = index.next(index.start(hash), hash); index.slotAt(at) >= 0;) {
       slots.push(index.slotAt(at))
       at = index.next(index.after(at), hash)
     }

@@ -201,13 +201,13 @@ describe('a forward is refused', () => {
   })
 })
 
-test('whatever is tried in whatever order, the other topic holds each message once and in order', () => {
+test('whatever is tried in whatever order, the other topic holds each message once and in order', async () => {
   const step = fc.record({
     what: fc.constantFrom('send', 'forward', 'forward', 'restart'),
     start: fc.nat(12),
     max: fc.integer({ min: 1, max: 4 }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const harness = new Harness({ dedupeIdsMax: 128, requestsMax: 128, endedTransactionsMax: 128 })
       topics(harness, NORMAL, NORMAL)

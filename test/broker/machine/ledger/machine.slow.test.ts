@@ -319,7 +319,7 @@ describe('as a part of the broker machine', () => {
     }
   })
 
-  test('the same commands give the same digest and texts, however often rows are drained or loaded', () => {
+  test('the same commands give the same digest and texts, however often rows are drained or loaded', async () => {
     const step = fc.oneof(
       fc.record({
         type: fc.constant('append' as const),
@@ -336,7 +336,7 @@ describe('as a part of the broker machine', () => {
       ageMsMax: fc.constantFrom(0, 500),
       dropOldest: fc.boolean(),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(retention, fc.array(fc.tuple(step, fc.nat(2)), { maxLength: 30 }), (kept, steps) => {
         const plain = new LedgerHarness()
         const other = new LedgerHarness()

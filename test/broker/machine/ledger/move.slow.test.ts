@@ -129,7 +129,7 @@ test('bytes that are no move are refused and change nothing', () => {
   expect(harness.texts('l')).toEqual(['abc'])
 })
 
-test('whatever is appended, trimmed and moved in between, ledgers hold what they held, on every member', () => {
+test('whatever is appended, trimmed and moved in between, ledgers hold what they held, on every member', async () => {
   const step = fc.oneof(
     fc.record({
       type: fc.constant('append' as const),
@@ -142,7 +142,7 @@ test('whatever is appended, trimmed and moved in between, ledgers hold what they
     fc.record({ type: fc.constant('drain' as const), restart: fc.boolean() }),
   )
   const names = ['one', 'other'] as const
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const harness = new LedgerHarness()
       const idle = new LedgerHarness()

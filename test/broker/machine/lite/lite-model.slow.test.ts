@@ -182,8 +182,8 @@ function run(
   }
 }
 
-test('lite topics are what the plain words of their semantics give', () => {
-  fc.assert(
+test('lite topics are what the plain words of their semantics give', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const scene = new LiteScene()
       const model = new Model()

@@ -118,7 +118,7 @@ async function* rowsOf({ table }: Harness): KvRows {
 test('after any commands there are no faults, and a member that restarts agrees with one that does not', async () => {
   const seen = new Set<string>()
   await fc.assert(
-    fc.asyncProperty(fc.noShrink(fc.nat()), async (seed) => {
+    fc.property(fc.noShrink(fc.nat()), async (seed) => {
       const random = new Prng(seed)
       const [running, restarting] = [new MqttScene(), new MqttScene()]
       for (let at = 0; at < 300; at++) {

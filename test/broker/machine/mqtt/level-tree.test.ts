@@ -35,8 +35,8 @@ function treeOf(texts: readonly string[], keptCount: number): { tree: LevelTree<
 const many = (texts: fc.Arbitrary<string>): fc.Arbitrary<string[]> =>
   fc.uniqueArray(texts, { minLength: 20, maxLength: 60 })
 
-test('a tree of filters finds each one that matches a name, once', () => {
-  fc.assert(
+test('a tree of filters finds each one that matches a name, once', async () => {
+  await fc.assert(
     fc.property(many(filters), fc.nat(50), many(names), (texts, keptCount, asked) => {
       const { tree, kept } = treeOf(texts, keptCount)
       expect(asked.map((name) => tree.filtersOf(name).sort())).toEqual(
@@ -46,8 +46,8 @@ test('a tree of filters finds each one that matches a name, once', () => {
   )
 })
 
-test('a tree of names finds each one that a filter matches, once', () => {
-  fc.assert(
+test('a tree of names finds each one that a filter matches, once', async () => {
+  await fc.assert(
     fc.property(many(names), fc.nat(50), many(filters), (texts, keptCount, asked) => {
       const { tree, kept } = treeOf(texts, keptCount)
       expect(

@@ -17,8 +17,8 @@ function textOf(sums: readonly DigestSum[]): string {
   return total.text()
 }
 
-test('the sums are those of a plain list, whatever the page numbers', () => {
-  fc.assert(
+test('the sums are those of a plain list, whatever the page numbers', async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom(0, 2 ** 31 - 5, 2 ** 32 - 5),
       fc.array(step, { size: 'medium' }),

@@ -258,8 +258,8 @@ function act(scene: Scene, random: Prng): void {
   }
 }
 
-test('whatever clients do while floors pass, what is left is whole and stands above them', () => {
-  fc.assert(
+test('whatever clients do while floors pass, what is left is whole and stands above them', async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = new Prng(seed)
       const scene = new Scene({ queues: 2, attemptsMax: 2, dedupeIdsMax: 1024, requestsMax: 1024 })

@@ -12,8 +12,8 @@ function digestOf(rows: readonly Pair[]): string {
 
 const bytes = fc.uint8Array({ minLength: 1, maxLength: 20 })
 
-test('values swapped between two rows change the digest', () => {
-  fc.assert(
+test('values swapped between two rows change the digest', async () => {
+  await fc.assert(
     fc.property(bytes, bytes, bytes, bytes, (keyA, keyB, one, other) => {
       fc.pre(Buffer.compare(keyA, keyB) !== 0 && Buffer.compare(one, other) !== 0)
       const straight = digestOf([

@@ -30,7 +30,7 @@ async function* rowsOf({ table }: Harness): KvRows {
 test('after any commands the rows load, and a member that restarts agrees with one that does not', async () => {
   const drawn = new Set<string>()
   await fc.assert(
-    fc.asyncProperty(fc.noShrink(fc.nat()), async (seed) => {
+    fc.property(fc.noShrink(fc.nat()), async (seed) => {
       const random = new Prng(seed)
       const source = new AnyCommands(random)
       const [running, restarting] = [new Harness(SIZES), new Harness(SIZES)]

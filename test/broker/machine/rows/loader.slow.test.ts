@@ -46,8 +46,8 @@ function problemsOf(changed: readonly KvWrite[]): readonly string[] {
 }
 
 describe('rows that are damaged', () => {
-  test('show, whatever byte of whatever row is changed', () => {
-    fc.assert(
+  test('show, whatever byte of whatever row is changed', async () => {
+    await fc.assert(
       fc.property(
         fc.nat(),
         fc.nat(),
@@ -103,12 +103,12 @@ describe('rows that are damaged', () => {
     }
   })
 
-  test('of any bytes never crash the loader', () => {
+  test('of any bytes never crash the loader', async () => {
     const row = fc.record({
       key: fc.uint8Array({ maxLength: 16 }).map((bytes) => Uint8Array.from([0x6d, ...bytes])),
       value: fc.uint8Array({ maxLength: 120 }).map((bytes) => Uint8Array.from([1, ...bytes])),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(row, { minLength: 1, maxLength: 12 }), (noise) => {
         expect(problemsOf(noise)).not.toEqual([])
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { DELETED_CREATIONS_MAX } from '../../../../src/base/limits.ts'
 import { DEFAULT_KEEP } from '../../../../src/broker/machine/subscription/creations.ts'
@@ -33,7 +33,7 @@ const deletions = (ids, isClusterWide = true) => ({
 const fieldsIn = ({ machine }) => machine.subscriptions.find(machine.group('new')?.id, 'orders')?.fields
 const idsIn = (scene) => fieldsIn(scene)?.creations.map(({ id }) => id)
 
-test('the order of merges and deletions does not matter, nor does a restart', () => {
+test('the order of merges and deletions does not matter, nor does a restart', async () => {
   const id = fc.integer({ min: 2, max: 6 })
   const keep = fc.record({ keeps: fc.boolean(), revision: fc.integer({ min: 1, max: 3 }) })
   const command = fc.oneof(
@@ -47,7 +47,7 @@ test('the order of merges and deletions does not matter, nor does a restart', ()
     expect(scene.machine.faults()).toEqual([])
     return [idsIn(scene), fieldsIn(scene).keep]
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 8 }), (commands) => {
       expect(resultOf(commands.toReversed())).toEqual(resultOf(commands))
     }),

@@ -2,13 +2,13 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { TimerSums } from '../../../../src/broker/machine/timer/timer-sums.ts'
 
-test('holds what a map would hold', () => {
+test('holds what a map would hold', async () => {
   const id = fc.nat({ max: 600 })
   const step = fc.oneof(
     fc.record({ id, crc: fc.nat({ max: 0xffff_ffff }) }),
     fc.record({ id, crc: fc.constant(null) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (list) => {
       const sums = new TimerSums()
       const map = new Map<number, number>()

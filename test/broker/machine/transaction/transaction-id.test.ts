@@ -9,8 +9,8 @@ import {
 const ID = { topicId: 7, transaction: 123_456_789_012 as LogPosition }
 
 describe('a transaction id', () => {
-  test('is 24 characters that any node reads back', () => {
-    fc.assert(
+  test('is 24 characters that any node reads back', async () => {
+    await fc.assert(
       fc.property(fc.nat(0xffff_ffff), fc.maxSafeNat(), (topicId, transaction) => {
         const id = { topicId, transaction: transaction as LogPosition }
         const text = encodeTransactionId(id)

@@ -1,5 +1,5 @@
 /** Routes and the state of tables in the URL. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, expect, test } from 'vitest'
 import { href, parseRoute, route } from '../../../../src/console/browser/core/router.ts'
 import { sortRows, tableState } from '../../../../src/console/browser/core/table-state.ts'
@@ -8,12 +8,12 @@ afterEach(() => {
   route.value = parseRoute('')
 })
 
-test('any name and search text survive the address bar', () => {
+test('any name and search text survive the address bar', async () => {
   const text = fc.oneof(
     fc.string({ minLength: 1, unit: 'binary' }),
     fc.constantFrom('%DLQ%a', 'a/b?c#d', '..', 'a+b &'),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (name, q) => {
       const { path, params } = parseRoute(new URL(href(['topics', name], { q }), 'http://console.test/').hash)
       expect([path, params.get('q')]).toEqual([['topics', name], q])

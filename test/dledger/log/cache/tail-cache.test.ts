@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { bufferPool } from '../../../../src/base/memory/buffer-pool.ts'
 import { logIndex, logPosition, term } from '../../../../src/base/brand.ts'
@@ -177,7 +177,7 @@ test('a record behind a large one stays when those before the large one go', () 
   }
 })
 
-test('what is kept and what was lent never changes, whatever is added, cut and let go', () => {
+test('what is kept and what was lent never changes, whatever is added, cut and let go', async () => {
   const step = fc.oneof(
     {
       weight: 6,
@@ -187,7 +187,7 @@ test('what is kept and what was lent never changes, whatever is added, cut and l
     { weight: 1, arbitrary: fc.record({ cut: fc.integer({ min: 1, max: 5 }) }) },
     { weight: 1, arbitrary: fc.record({ lend: fc.integer({ min: 0, max: 5 }) }) },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 60, maxLength: 120 }), (steps) => {
       const cache = new TailCache(1000)
       /** Every record that was added and not cut, by index. */

@@ -36,8 +36,8 @@ function expecting(fields: Fields): RecordExpected {
 const SAMPLE: Fields = { term: 3, index: 77, position: 4096, chain: 0xdeadbeef }
 
 describe('a record', () => {
-  test('reads back as it was written, wherever it stands', () => {
-    fc.assert(
+  test('reads back as it was written, wherever it stands', async () => {
+    await fc.assert(
       fc.property(
         fieldsArbitrary,
         fc.uint8Array({ maxLength: 300 }),
@@ -97,8 +97,8 @@ describe('a record', () => {
   })
 })
 
-test('no bytes make the codec throw', () => {
-  fc.assert(
+test('no bytes make the codec throw', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat({ max: 250 }), (bytes, at) => {
       expect(['ok', 'torn', 'bad']).toContain(parseHeader(bytes, at).type)
       expect(['torn', 'bad']).toContain(checkRecord(bytes, at, expecting(SAMPLE)).type)
@@ -106,8 +106,8 @@ test('no bytes make the codec throw', () => {
   )
 })
 
-test('numbers beyond 2^53 behind a right checksum are refused, not thrown', () => {
-  fc.assert(
+test('numbers beyond 2^53 behind a right checksum are refused, not thrown', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(8, 16, 24), fc.integer({ min: 0x20_0000, max: 0xffff_ffff }), (at, high) => {
       const record = Buffer.from(recordOf(SAMPLE, new Uint8Array(0)))
       record.writeUInt32BE(high, at)

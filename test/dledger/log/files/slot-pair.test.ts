@@ -12,8 +12,8 @@ import { SimDisk } from '../../../support/sim-disk.ts'
 const MAGIC = 0x12345678
 const whole = fc.nat({ max: Number.MAX_SAFE_INTEGER })
 
-test('a slot reads back as it was written', () => {
-  fc.assert(
+test('a slot reads back as it was written', async () => {
+  await fc.assert(
     fc.property(fc.record({ sequence: whole, first: whole, second: whole }), (slot) => {
       expect(decodeSlot(MAGIC, encodeSlot(MAGIC, slot), 0)).toEqual(slot)
     }),
@@ -31,8 +31,8 @@ test('a slot with any bit changed, cut short or of another kind is not read', ()
   expect(decodeSlot(MAGIC + 1, bytes, 0)).toBeUndefined()
 })
 
-test('no bytes make it throw', () => {
-  fc.assert(
+test('no bytes make it throw', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 130 }), (bytes) => {
       expect(decodeSlot(MAGIC, bytes, 0)).toBeUndefined()
     }),

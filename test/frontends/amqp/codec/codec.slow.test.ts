@@ -1,5 +1,5 @@
 /** AMQP frames: round trips, agreement with rhea, and refusals. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import frames from 'rhea/lib/frames.js'
 import message from 'rhea/lib/message.js'
 import terminus from 'rhea/lib/terminus.js'
@@ -27,8 +27,8 @@ function readerOf(...chunks: Uint8Array[]): FrameReader {
 }
 
 describe('round trips', () => {
-  test('of performatives, with their channel and payload', () => {
-    fc.assert(
+  test('of performatives, with their channel and payload', async () => {
+    await fc.assert(
       fc.property(performatives, fc.nat(0xffff), fc.uint8Array(), (performative, channel, bytes) => {
         const payload = performative.type === 'transfer' ? bytes : new Uint8Array(0)
         const frame = readerOf(encodeFrame(channel, performative, payload.length), payload).next(
@@ -41,8 +41,8 @@ describe('round trips', () => {
     )
   })
 
-  test('of SASL frames', () => {
-    fc.assert(
+  test('of SASL frames', async () => {
+    await fc.assert(
       fc.property(saslBodies, (body) => {
         const frame = readerOf(encodeSasl(body)).next(FRAME_BYTES_MAX)
         expect([frame.isSasl, decodeSasl(frame.body)]).toEqual([true, body])

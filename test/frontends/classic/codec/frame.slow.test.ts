@@ -1,5 +1,5 @@
 /** Both header encodings, the frame reader and fastjson, with seeded fuzzing. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BytesError } from '../../../../src/base/bytes.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
@@ -54,8 +54,8 @@ function thrownBy(run: () => unknown): unknown {
   }
 }
 
-test('a body can be discarded at any point, and the frames after it are whole', () => {
-  fc.assert(
+test('a body can be discarded at any point, and the frames after it are whole', async () => {
+  await fc.assert(
     fc.property(commands, commands, fc.nat(), (first, second, cut) => {
       const frame = frameOf(first)
       const at = cut % frame.length
@@ -76,8 +76,8 @@ test('a body can be discarded at any point, and the frames after it are whole', 
   )
 })
 
-test('frames survive any split of the stream', () => {
-  fc.assert(
+test('frames survive any split of the stream', async () => {
+  await fc.assert(
     fc.property(
       fc.array(commands, { maxLength: 4 }),
       fc.integer({ min: 1, max: 500 }),
@@ -96,9 +96,9 @@ test('a JSON header keeps each Latin-1 character in otherwise plain text', () =>
   }
 })
 
-test('a corrupted frame is decoded or refused, and never crashes the reader', () => {
+test('a corrupted frame is decoded or refused, and never crashes the reader', async () => {
   const flips = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 })
-  fc.assert(
+  await fc.assert(
     fc.property(commands, flips, (command, changes) => {
       const frame = frameOf(command)
       for (const [at, byte] of changes) frame[at % frame.length] = byte
@@ -120,9 +120,9 @@ test('fastjson has bare number keys, object keys and 64-bit integers', () => {
   expect(decodeFastjson(encodeFastjson(table))).toEqual(table)
 })
 
-test('a corrupted or deeply nested body is decoded or refused', () => {
+test('a corrupted or deeply nested body is decoded or refused', async () => {
   expect(() => decodeFastjson(Buffer.from('['.repeat(100_000)))).toThrow('nested')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), fc.nat(), fc.nat(255), (json, at, byte) => {
       const body = Buffer.from(json)
       body[at % body.length] = byte
@@ -140,14 +140,14 @@ test('integer fields are clamped or exact, and an error names the field', () => 
   expect(() => integerField(command, 'bad')).toThrow('"bad" is not an integer')
 })
 
-test('an integer field is a sign and 1 to 19 digits, with the value that Number gives it', () => {
+test('an integer field is a sign and 1 to 19 digits, with the value that Number gives it', async () => {
   const nearLimit = fc.bigInt(2n ** 53n - 20n, 2n ** 53n + 20n).map(String)
   const texts = fc.oneof(
     fc.stringMatching(/^-?\d{0,21}$/),
     fc.stringMatching(/^[-+./:\d e]{0,4}$/),
     nearLimit,
   )
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const read = (): number => integerField({ fields: { text } }, 'text')
       const clamped = Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number(text), Number.MAX_SAFE_INTEGER))

@@ -1,5 +1,5 @@
 import * as dns from 'dns-packet'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { respond, type Zone } from '../../../../src/frontends/classic/failover/dns-zone.ts'
 import { isCutOff } from '../../../../src/frontends/classic/failover/member-name.ts'
@@ -97,7 +97,7 @@ test('a response is ignored, and an update or a malformed query is refused', () 
   expect(ask(dotInLabel)).toMatchObject({ rcode: 'FORMERR' })
 })
 
-test('any input gets no response, or a well-formed one with its id and at most four times its size', () => {
+test('any input gets no response, or a well-formed one with its id and at most four times its size', async () => {
   const valid = fc
     .tuple(
       fc.constantFrom(NAME, `ns1.${NAME}`, `x.${NAME}`, 'other.example', '.'),
@@ -116,7 +116,7 @@ test('any input gets no response, or a well-formed one with its id and at most f
   })
   const noise = fc.uint8Array({ maxLength: 100 }).map((bytes) => Buffer.from(bytes))
   const rcodes = new Set<string>()
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof({ arbitrary: damaged, weight: 9 }, { arbitrary: noise, weight: 1 }), (bytes) => {
       const response = respond(zone, bytes, 'udp')
       if (response === undefined) return true

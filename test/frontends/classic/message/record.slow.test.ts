@@ -10,7 +10,7 @@ import type { Draft } from '../../../../src/rpc/draft.ts'
 import type { Message } from '../../../../src/rpc/generated/apache-definition.ts'
 import { sendBytes } from '../../grpc/support/facade-world.ts'
 import { type DecodedRecord, decodeRecord, NOW_MS, storedOne } from './classic-messages.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const ADDED = { CLUSTER: 'east', MSG_REGION: 'DefaultRegion', TRACE_ON: 'true' }
 
@@ -49,7 +49,7 @@ describe('a classic message', () => {
     })
   })
 
-  test('is read as it was sent', () => {
+  test('is read as it was sent', async () => {
     const messages = fc.record({
       properties: fc.dictionary(name, value, { maxKeys: 12 }),
       body: fc.uint8Array({ maxLength: 300 }),
@@ -59,7 +59,7 @@ describe('a classic message', () => {
       bornMs: fc.integer({ min: 0, max: 2 ** 45 }),
       bornHost: fc.oneof(fc.ipV4(), fc.ipV6()),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(messages, ({ properties, bornHost, body, sysFlag, ...sent }) => {
         const bornAddress = addressBytes(bornHost, 50_000)
         const record = read(storedOne(properties, { ...sent, body, sysFlag, bornHost, bornAddress }))

@@ -1,5 +1,5 @@
 /** What each method of MessagingService requires, and the form of its refusal. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { WireWriter } from '../../../../src/base/encoding/wire-writer.ts'
 import { messagingRules } from '../../../../src/frontends/grpc/access/messaging-rules.ts'
@@ -165,14 +165,14 @@ describe('a rule and its handler read the same names', () => {
     expect(await at.sim.finish(at.sim.receive({ topic: 'a' }))).toHaveLength(1)
   })
 
-  test('in any send that is stored', () => {
+  test('in any send that is stored', async () => {
     const topics = fc.array(fc.array(fc.constantFrom('a', 'b', '', '\ufeffa'), { maxLength: 2 }), {
       minLength: 1,
       maxLength: 2,
     })
     const message = topics.map((all) => field(1, ...all.map((names) => resource(...names)), rest))
     let stored = 0
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(message, { minLength: 1, maxLength: 2 }), (messages) => {
         const request = Buffer.concat(messages)
         let name: string

@@ -23,7 +23,7 @@ import type { LeaderContext } from '../../../../src/messaging/leader-context.ts'
 import { storedOne } from '../../classic/message/classic-messages.ts'
 import { receiptAt } from '../support/receive-world.ts'
 import { referenceItem } from '../receive/reference-item.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const masked = ({ attempt }: Receipt): number => (attempt ^ 0x4567_89ab) >>> 0
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
@@ -165,9 +165,13 @@ function messageAt(position: number | undefined, stored: Uint8Array): ReceivedMe
   }
 }
 
-test('the items of a reply have the bytes of release 0.3.0', () => {
+test('the items of a reply have the bytes of release 0.3.0', async () => {
   const hosts = fc.constantFrom('', 'host:1', 'ü'.repeat(100))
-  fc.assert(fc.property(fc.array(receivedMessages, { maxLength: 6 }), fc.boolean(), hosts, expectReference))
+  await fc.assert(
+    fc.property(fc.array(receivedMessages, { maxLength: 6 }), fc.boolean(), hosts, (messages) =>
+      expectReference(messages),
+    ),
+  )
 })
 
 test('an item has room for the largest value of every field that the broker adds', () => {
@@ -204,8 +208,8 @@ test('a body is hashed once for its position, and never shares a digest with ano
   ])
 })
 
-test('handles are those of release 0.3.0, and only their broker group reads them', () => {
-  fc.assert(
+test('handles are those of release 0.3.0, and only their broker group reads them', async () => {
+  await fc.assert(
     fc.property(receipts, fc.boolean(), (receipt, isJoined) => {
       const context = contextOf(isJoined)
       const bare = referenceHandle(receipt, false)

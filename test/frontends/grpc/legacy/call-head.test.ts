@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BytesError, Writer } from '../../../../src/base/bytes.ts'
 import {
@@ -9,7 +9,7 @@ import {
 } from '../../../../src/frontends/grpc/legacy/call-head.ts'
 import { headFor } from '../support/facade-world.ts'
 
-test('every head is read back', () => {
+test('every head is read back', async () => {
   const methods = Object.keys(LEADER_METHODS) as LeaderMethod[]
   const heads = fc.record({
     method: fc.constantFrom(...methods),
@@ -17,7 +17,7 @@ test('every head is read back', () => {
     remainingMs: fc.nat(0xffff_ffff),
     clientId: fc.string({ unit: 'grapheme' }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(heads, (head) => {
       expect(decodeCallHead(encodeCallHead(head))).toEqual(head)
     }),

@@ -1,5 +1,5 @@
 /** What handlers and clients see on either side of the namespace wrappers. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import {
@@ -90,10 +90,10 @@ describe('qualified names', () => {
     ])
   })
 
-  test('a qualified name belongs to its own namespace alone, whatever the client calls it', () => {
+  test('a qualified name belongs to its own namespace alone, whatever the client calls it', async () => {
     const namespaces = fc.constantFrom('a', 'b', 'ab', 'DLQ', 'RETRY')
     const names = fc.array(fc.constantFrom('a', 'b', '%', 'DLQ', '%DLQ%', '%RETRY%'), { minLength: 1 })
-    fc.assert(
+    await fc.assert(
       fc.property(namespaces, namespaces, names, (own, other, parts) => {
         const name = parts.join('')
         expect(unqualify(other, qualify(own, name))).toBe(own === other ? name : undefined)
@@ -125,7 +125,7 @@ describe('isolation', () => {
     const { request } = definitionOf('SendMessage')
     const bodies = fc.array(fc.uint8Array({ maxLength: 20_000, size: 'max' }), { minLength: 1, maxLength: 3 })
     await fc.assert(
-      fc.asyncProperty(bodies, async (all) => {
+      fc.property(bodies, async (all) => {
         const batch = (topic: object) => ({
           messages: all.map((body) => ({ topic, body, userProperties: { k: 'v' } })),
         })
@@ -165,7 +165,7 @@ describe('isolation', () => {
     })
     const headers = fc.constantFrom('live', undefined)
     await fc.assert(
-      fc.asyncProperty(headers, fc.nat(whole.length - 1), fc.nat(255), async (header, at, byte) => {
+      fc.property(headers, fc.nat(whole.length - 1), fc.nat(255), async (header, at, byte) => {
         const { received, reply } = await forward(
           'SendMessage',
           header,

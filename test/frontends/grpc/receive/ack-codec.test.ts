@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { WireWriter } from '../../../../src/base/encoding/wire-writer.ts'
 import { ackRequests, ackResponses } from '../../../../src/frontends/grpc/codecs.ts'
@@ -21,8 +21,8 @@ const requests = fc
     return request.done()
   })
 
-test('a request has the names and the response that the protobuf library gives it', () => {
-  fc.assert(
+test('a request has the names and the response that the protobuf library gives it', async () => {
+  await fc.assert(
     fc.property(requests, fc.nat(), (request, validBits) => {
       const { group, topic, entries } = ackRequests.decode(Buffer.from(request))
       const outline = readAckRequest(request)
@@ -33,8 +33,9 @@ test('a request has the names and the response that the protobuf library gives i
       }))
       const statuses = results.map((result) => result.status)
       const status = commonStatus(statuses)
-      expect(Buffer.from(ackResponse(outline, statuses, status)).toString('hex')).toBe(
-        ackResponses.encode({ status, entries: results }).toString('hex'),
+      // The bytes can differ, because the library omits an empty string.
+      expect(ackResponses.decode(ackResponse(outline, statuses, status))).toEqual(
+        ackResponses.decode(ackResponses.encode({ status, entries: results })),
       )
     }),
     { numRuns: 300 },

@@ -7,7 +7,7 @@ import type { Message } from '../../../../src/rpc/generated/apache-definition.ts
 import type { ReceiveMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'
 import { storedOne } from '../../classic/message/classic-messages.ts'
 import { draftMessage, systemOf, v2 } from '../support/facade-world.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const responses = v2<ReceiveMessageResponse>('ReceiveMessageResponse')
 const messages = v2<Message>('Message')
@@ -126,8 +126,8 @@ const unknown = fc.array(fc.tuple(fc.integer({ min: 30, max: 5000 }), fc.uint8Ar
   maxLength: 3,
 })
 
-test('whatever was sent comes out, with fields that nobody knows in their place', () => {
-  fc.assert(
+test('whatever was sent comes out, with fields that nobody knows in their place', async () => {
+  await fc.assert(
     fc.property(
       fc.record({
         userProperties: fc.dictionary(names, names, { maxKeys: 4 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { generate, type IPublishPacket, type Packet, parser } from 'mqtt-packet'
 import { describe, expect, test } from 'vitest'
 import { decodePacket } from '../../../../src/frontends/mqtt/codec/decode.ts'
@@ -98,8 +98,8 @@ describe.each([4, 5] as const)('level %i', (version) => {
   const bytesOf = (packet: Packet): Buffer => generate(packet, { protocolVersion: version })
   const dialect = { version, packetBytesMax: Number.POSITIVE_INFINITY, wantsProblemText: true }
 
-  test('it decodes what mqtt-packet encodes, however the bytes are cut', () => {
-    fc.assert(
+  test('it decodes what mqtt-packet encodes, however the bytes are cut', async () => {
+    await fc.assert(
       fc.property(fc.array(packets, { maxLength: 5 }), chunking, (sent, cut) => {
         const found = decoded(cut(Buffer.concat(sent.map(bytesOf))), version)
         expect(plain(found)).toMatchObject(plain(sent.map((packet) => meaningOf(packet, version))) as object)
@@ -108,8 +108,8 @@ describe.each([4, 5] as const)('level %i', (version) => {
     )
   })
 
-  test('a damaged packet is refused with a ProtocolFault, or mqtt-packet finds the same message in it', () => {
-    fc.assert(
+  test('a damaged packet is refused with a ProtocolFault, or mqtt-packet finds the same message in it', async () => {
+    await fc.assert(
       fc.property(packets, damage, (packet, damaged) => {
         const bytes = damaged(bytesOf(packet))
         let found: ReturnType<typeof decoded> = []
@@ -128,9 +128,9 @@ describe.each([4, 5] as const)('level %i', (version) => {
     )
   })
 
-  test('mqtt-packet finds a PUBLISH unchanged after it was passed on, except for its alias', () => {
+  test('mqtt-packet finds a PUBLISH unchanged after it was passed on, except for its alias', async () => {
     const publishes = requests(version).filter(({ cmd }) => cmd === 'publish')
-    fc.assert(
+    await fc.assert(
       fc.property(publishes, (packet) => {
         const [found] = decoded([bytesOf(packet)], version)
         if (found?.type !== 'publish') throw new Error('it is a PUBLISH')

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { MessageProperties } from '../../../../src/broker/filter/sql/message-properties.ts'
 import { TOPIC_TYPE_MIXED } from '../../../../src/broker/machine/index.ts'
@@ -133,9 +133,9 @@ test('the index takes the keys of a batch of trace records, up to the limit', ()
   expect(wordsFor(keys.length)).toHaveLength(CLASSIC_WORDS_MAX)
 })
 
-test('the index splits keys at the same white space as a query', () => {
+test('the index splits keys at the same white space as a query', async () => {
   const unit = fc.constantFrom('a', 'b', 'é', ' ', '\b', '\t', '\r', '\u000e', '\u00a0', '\u2003', '\ufeff')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, maxLength: 12 }), (text) => {
       const hashes = wordsOf(`k${text}`).map((word) => topicHash(7, wordHash(word)))
       expect(messageWords(storedOne({ KEYS: `k${text}` }), 7)).toEqual([...new Set(hashes), wordHash('ID1')])
@@ -165,11 +165,11 @@ test('each message of a batch has its own flag, and an id even if it was sent wi
   expect(stored.map((one) => messageIdOf(one))).toEqual([`${'07'.repeat(16)}0000`, `${'07'.repeat(16)}0001`])
 })
 
-test('a damaged batch is stored as valid messages or refused as illegal', () => {
+test('a damaged batch is stored as valid messages or refused as illegal', async () => {
   const item = { flag: 1, body: Buffer.from('hello'), properties: { TAGS: 'a', DELAY: '1' } }
   const intact = batchBody([item, item])
   const at = fc.nat({ max: intact.length - 1 })
-  fc.assert(
+  await fc.assert(
     fc.property(at, fc.nat({ max: 255 }), fc.option(at), (index, byte, end) => {
       const body = Buffer.from(intact)
         .fill(byte, index, index + 1)

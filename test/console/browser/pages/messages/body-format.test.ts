@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   hexDump,
@@ -13,8 +13,8 @@ test('indenting keeps large integers, duplicate keys, key order and escapes', ()
   )
 })
 
-test('indenting agrees with JSON.stringify on values that it prints exactly', () => {
-  fc.assert(
+test('indenting agrees with JSON.stringify on values that it prints exactly', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue({ maxDepth: 4 })), (value) => {
       expect(indentJson(JSON.stringify(value, null, '\t'))).toBe(JSON.stringify(value, null, 2))
     }),
