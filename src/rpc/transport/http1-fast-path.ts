@@ -7,6 +7,7 @@
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
 import type { HttpReply } from '../service.ts'
+import { readBuffered } from './read-buffered.ts'
 
 const HEAD_END = Buffer.from('\r\n\r\n')
 const HEAD_BYTES_MAX = 4096
@@ -94,8 +95,8 @@ export class Http1FastPath {
   /** Node's parser reads past the socket's buffer, so it gets the buffered bytes before any others can arrive. */
   #fallBack(chunk: Buffer): void {
     const socket = this.#socket.off('data', this.#read).pause()
-    const unread = socket.readableLength === 0 ? chunk : Buffer.concat([chunk, socket.read() as Buffer])
-    this.#user.fallBack(unread)
+    const buffered = readBuffered(socket)
+    this.#user.fallBack(buffered === undefined ? chunk : Buffer.concat([chunk, buffered]))
   }
 }
 

@@ -7,6 +7,7 @@ import { createServer, type Server as TlsServer, type TLSSocket } from 'node:tls
 import { assert } from '../../base/assert.ts'
 import { HARDENED_TLS_OPTIONS, listenerAuthorities } from '../tls/tls-options.ts'
 import type { Revocations } from '../tls/revocation-list.ts'
+import { readBuffered } from './read-buffered.ts'
 
 /** The protocol of a connection. */
 export type DetectedProtocol = 'tls' | 'http2' | 'http1' | 'unknown'
@@ -70,8 +71,8 @@ export function peek<Result>(
 ): void {
   let seen: Buffer = Buffer.alloc(0)
   const readable = (): void => {
-    const chunk = socket.read() as Buffer | null
-    if (chunk === null) return
+    const chunk = readBuffered(socket)
+    if (chunk === undefined) return
     seen = seen.byteLength === 0 ? chunk : Buffer.concat([seen, chunk])
     const result = parse(seen)
     if (result === undefined) return

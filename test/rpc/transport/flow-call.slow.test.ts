@@ -71,7 +71,7 @@ test('a handler writes no faster than its client reads', async () => {
   const stream = session.request(headers)
   stream.end(framed(Buffer.from('request')))
   await new Promise((resolve) => stream.once('response', resolve))
-  for (let last = -1; last !== sent; ) {
+  for (let last = -1; last !== sent;) {
     last = sent
     await elapse(100)
   }

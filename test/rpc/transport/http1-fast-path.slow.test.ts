@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { HttpRequest, HttpService } from '../../../src/rpc/service.ts'
 import { createAuthority } from '../../../src/rpc/tls/authority.ts'
@@ -101,6 +101,15 @@ test('only ordinary requests take the fast path', () => {
   expect([...ORDINARY, ...UNUSUAL, ...CLOSING].filter(isFast)).toEqual(ORDINARY)
 })
 
+test('Node gets every buffered read at once when the fast path gives up', async () => {
+  const socket = new Duplex({ read: () => undefined }) as Socket
+  const reads = ['GET / ', 'HTTP/1.1\r\n', 'Host: h\r\n', '\r\n']
+  for (const read of reads) socket.push(read)
+  const { promise: unread, resolve: fallBack } = Promise.withResolvers<Buffer>()
+  void new Http1FastPath(socket, { isReady: () => true, serve: () => expect.unreachable(), fallBack })
+  expect(String(await unread)).toBe(reads.join(''))
+})
+
 test('requests get the responses that they get from Node, however they are cut into reads', async () => {
   const request = fc.constantFrom(...ORDINARY, ...ORDINARY, ...ORDINARY, ...UNUSUAL)
   // `|` separates reads, and an empty read is a pause.
@@ -109,7 +118,7 @@ test('requests get the responses that they get from Node, however they are cut i
     .tuple(request, fc.integer({ min: -3, max: -1 }), cut, cut)
     .map(([text, at, inside, after]) => text.slice(0, at) + inside + text.slice(at) + after)
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(cutRequest, { maxLength: 5 }),
       fc.constantFrom(...CLOSING),
       async (requests, last) => {

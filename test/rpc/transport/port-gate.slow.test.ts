@@ -1,7 +1,10 @@
 import { randomBytes } from 'node:crypto'
+import type { Socket } from 'node:net'
+import { Duplex } from 'node:stream'
+import { setImmediate } from 'node:timers/promises'
 import { status } from '@grpc/grpc-js'
 import { describe, expect, test } from 'vitest'
-import { detectProtocol } from '../../../src/rpc/transport/port-gate.ts'
+import { detectProtocol, listenFirst } from '../../../src/rpc/transport/port-gate.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { grpcClient, plainSocket, serve, unary, until } from '../support/rpc-world.ts'
 import { elapse } from '../../support/stepped-clock.ts'
@@ -29,6 +32,15 @@ describe('the first bytes', () => {
   ])('%j speak %s', (bytes, protocol) => {
     expect(detectProtocol(Buffer.from(bytes, 'latin1'))).toBe(protocol)
   })
+
+  test('decide when several reads are already buffered and no more arrive', async () => {
+    const socket = new Duplex({ read: () => undefined }) as Socket
+    for (const byte of preface) socket.push(Buffer.of(byte))
+    const decided: string[] = []
+    listenFirst(socket, (protocol) => decided.push(protocol))
+    await setImmediate()
+    expect(decided).toEqual(['http2'])
+  })
 })
 
 describe('a server', () => {
@@ -39,7 +51,7 @@ describe('a server', () => {
     const settings = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0])
     for (const byte of Buffer.concat([preface, settings])) {
       socket.write(Buffer.of(byte))
-      await new Promise((resolve) => setImmediate(resolve))
+      await setImmediate()
     }
     expect((await answered)[3]).toBe(4)
     socket.destroy()
