@@ -83,7 +83,7 @@ function placeOf(path) {
 
 function read(size) {
   const bytes = Buffer.alloc(size)
-  for (let at = 0; at < size; ) {
+  for (let at = 0; at < size;) {
     const count = fs.readSync(0, bytes, at, size - at, null)
     if (count === 0) throw new Error('it is incomplete')
     at += count

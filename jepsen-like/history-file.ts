@@ -59,7 +59,7 @@ export class HistoryFile implements EventStore {
     const events: HistoryEvent[] = []
     const file = openSync(this.#path, 'r')
     let chunk = Buffer.alloc(CHUNK_BYTES)
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const bytes = chunk.subarray(0, readSync(file, chunk, 0, chunk.byteLength, at))
       const end = bytes.lastIndexOf(NEW_LINE) + 1
       if (bytes.byteLength === 0) break

@@ -46,7 +46,7 @@ async function grpcStock({ endpoint }: Member, group: string, messages: number):
   const producer = await grpcProducer(endpoint, topics, messages)
   const consumer = new RawClient(endpoint)
   const consume = async (topic: string): Promise<void> => {
-    for (let left = messages / TOPICS; left > 0; ) {
+    for (let left = messages / TOPICS; left > 0;) {
       const received = await consumer.receive(topic, group)
       if (received.code !== Code.OK) throw new Error(`a receive failed with ${received.code}`)
       const acks = await Promise.all(received.messages.map((one) => consumer.ack(topic, group, [one])))

@@ -70,7 +70,7 @@ export async function grpcProducer(
   await once(events, 'ready')
   let number = 0
   const step = (): Promise<void> => {
-    for (const end = number + messages; number < end; ) {
+    for (const end = number + messages; number < end;) {
       for (const template of templates) {
         connection.send({ template, number, dueAt: 0, attempts: 0, sentAt: 0, failure: undefined }, 0)
         number += batch
@@ -126,7 +126,7 @@ async function grpcBacklog(leader: Member, topic: string, messages: number): Pro
 }
 
 async function consume(consumer: RawClient, topic: string, group: string, messages: number): Promise<void> {
-  for (let left = messages; left > 0; ) {
+  for (let left = messages; left > 0;) {
     const received = await consumer.receive(topic, group, { batchSize: Math.min(BURST, left) })
     const { status } = await consumer.ack(topic, group, received.messages)
     if (status?.code !== Code.OK) throw new Error(`receive: ${received.code}, ack: ${status?.message}`)

@@ -237,7 +237,7 @@ export class JmsConnection {
 
 function deliveryOf(id: number, bytes: Uint8Array): Delivery {
   const delivery = { id, text: '', deliveryCount: 0 }
-  for (const reader = new AmqpReader(bytes); reader.hasMore; ) {
+  for (const reader = new AmqpReader(bytes); reader.hasMore;) {
     const descriptor = reader.descriptor()
     if (descriptor === DESCRIPTOR.header) {
       const header = reader.list()

@@ -74,7 +74,7 @@ function tearOne({ path, start, bytes }: Tail, prng: Prng): number {
 /** Splits a byte range at sector boundaries. The first and last pieces may be partial sectors. */
 function sectorsIn(from: number, to: number): { readonly at: number; readonly end: number }[] {
   const sectors: { at: number; end: number }[] = []
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const end = Math.min(to, (Math.floor(at / SECTOR_BYTES) + 1) * SECTOR_BYTES)
     sectors.push({ at, end })
     at = end

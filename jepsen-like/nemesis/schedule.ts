@@ -72,7 +72,7 @@ export function eachOnce(prng: Prng, kinds: readonly Kind[]): FaultStep[] {
   const steps: FaultStep[] = []
   const others = kinds.filter(({ comesFirst }) => comesFirst !== true)
   const remaining = [...firstOf(kinds), ...shuffled(prng, others)]
-  for (let at = QUICK.first; remaining.length > 0; ) {
+  for (let at = QUICK.first; remaining.length > 0;) {
     const holdMs = prng.below(QUICK.holdMax, QUICK.holdMin)
     steps.push({ at, holdMs, names: draw(prng, remaining) })
     at += holdMs + prng.below(QUICK.restMax, QUICK.restMin)

@@ -227,7 +227,7 @@ export class Fleet {
         prng.below(3),
         false,
       )
-    for (let device = newDevice(); this.#isSending; ) {
+    for (let device = newDevice(); this.#isSending;) {
       if (!(await this.#connect(device, this.#will(n === 2 ? WILL_DELAY_MS : 0)))) continue
       await this.#pause(prng.below(stayMs), device)
       const how = prng.pick<Leaving>(['disconnect', 'reset', version === 5 ? 'disconnectWithWill' : 'reset'])
@@ -245,7 +245,7 @@ export class Fleet {
 
   /** A connection with a will that only a fault may end. Its successor has another id, so the member's lease must expire. */
   async #standBy(place: number): Promise<void> {
-    for (let device: Device | undefined; this.#isSending; ) {
+    for (let device: Device | undefined; this.#isSending;) {
       device ??= this.#device(
         { clientId: `standby-${this.#key()}`, version: 5, expirySeconds: 0 },
         place,

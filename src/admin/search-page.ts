@@ -18,7 +18,7 @@ export async function searchPage(
   if (request.contains === '') throw new BrokerError('BAD_REQUEST', 'give a text to search for')
   const endMs = performance.now() + PAGE_MS_MAX
   let searched = 0
-  for (let { next } = request; ; ) {
+  for (let { next } = request; ;) {
     const found = await browse({ ...request, next })
     if (found.searched === undefined) {
       throw new BrokerError('NOT_IMPLEMENTED', 'a search needs all members to run a version that supports it')

@@ -13,11 +13,7 @@ import type { AccessRefusal } from './refusal.ts'
  * call is refused as `malformed`. With `operation`, the method calls the messaging service, which decides in place of the guard.
  */
 export type Requirement<Request> =
-  | 'open'
-  | 'operation'
-  | 'user'
-  | 'superUser'
-  | ((request: Request) => readonly Permission[])
+  'open' | 'operation' | 'user' | 'superUser' | ((request: Request) => readonly Permission[])
 
 /** The rule of one method. */
 export interface AccessRule<Request = Buffer, Response = Uint8Array, Filtered = Uint8Array> {

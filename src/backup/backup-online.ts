@@ -112,7 +112,7 @@ async function writeFrames(
   const rowCount = await writeState(member, snapshot, manifest, caller, encoder, write)
   if (rowCount === undefined) return
   let logBytes = 0
-  for (let first = logIndex((caller.after ?? head.base).index + 1); first <= tail.lastIndex; ) {
+  for (let first = logIndex((caller.after ?? head.base).index + 1); first <= tail.lastIndex;) {
     // Log Matching: while the last entry keeps its term, every entry before it is unchanged.
     if (log.lastIndex < tail.lastIndex || log.termOf(logIndex(tail.lastIndex)) !== tail.lastTerm) {
       throw new BrokerError('BUSY', 'a new leader replaced the log tail during the backup; save again')
@@ -176,7 +176,7 @@ async function levelAbove(known: number, scan: () => KvRows): Promise<number | u
 }
 
 async function hasActivation(log: LogStore, first: number, last: LogIndex): Promise<boolean> {
-  for (let next = logIndex(first); next <= last; ) {
+  for (let next = logIndex(first); next <= last;) {
     const bytes = await log.readRecords(
       next,
       logIndex(Math.min(last, log.lastOfSegment(next))),

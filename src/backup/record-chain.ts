@@ -23,7 +23,7 @@ export function splitRawRecords(
   source: string,
 ): { readonly records: readonly RawRecord[]; readonly rest: Uint8Array } {
   const records: RawRecord[] = []
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const parsed = parseHeader(bytes, at)
     if (parsed.type === 'bad') throw damaged(source, parsed.reason)
     if (parsed.type === 'torn' || at + parsed.header.length > bytes.byteLength) {
@@ -69,7 +69,7 @@ export function stampOf({ header, bytes }: RawRecord): number | undefined {
  */
 export function lastStampIn(bytes: Uint8Array, position: number): number | undefined {
   let stampMs: number | undefined
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const parsed = parseHeader(bytes, at)
     if (parsed.type !== 'ok' || parsed.header.position !== position + at) return stampMs
     const { header } = parsed

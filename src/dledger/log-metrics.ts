@@ -60,7 +60,7 @@ export class LogMetrics {
   }
 
   committedTo(index: LogIndex, mono: number): void {
-    for (let next = this.#timed[this.#committed]; next !== undefined && next.index <= index; ) {
+    for (let next = this.#timed[this.#committed]; next !== undefined && next.index <= index;) {
       next.committedMono = mono
       this.quorumMs.observe(mono - next.createdMono)
       next = this.#timed[++this.#committed]

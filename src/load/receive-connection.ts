@@ -167,7 +167,7 @@ export class ReceiveConnection extends RawConnection {
     let messages = 0
     let status = NO_STATUS
     try {
-      for (let at = 0; at + GRPC_HEAD_BYTES < response.length; ) {
+      for (let at = 0; at + GRPC_HEAD_BYTES < response.length;) {
         const start = at + GRPC_HEAD_BYTES
         const end = start + response.readUInt32BE(at + 1)
         if (end > response.length) break

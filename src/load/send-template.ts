@@ -48,7 +48,7 @@ export function callTemplate(shape: CallShape): CallTemplate {
   const frames: Buffer[] = []
   const streamAt: number[] = []
   const numberAt: number[] = []
-  for (let start = 0; start < data.length; ) {
+  for (let start = 0; start < data.length;) {
     const limit = Math.min(data.length, start + FRAME_BYTES_MAX)
     const end = numbers.find((at) => at < limit && at + NUMBER_DIGITS > limit) ?? limit
     const shift = frames.length * FRAME_HEAD_BYTES

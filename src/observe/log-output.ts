@@ -100,7 +100,7 @@ export class LogOutput {
 
   /** Writes as much of the queue as the output accepts, before it returns. */
   flush(): void {
-    for (let waitedMs = 0; this.#queue.length > 0; ) {
+    for (let waitedMs = 0; this.#queue.length > 0;) {
       const bytes = this.#take()
       try {
         this.#putBack(bytes.subarray(writeSync(this.#descriptor, bytes)))

@@ -68,7 +68,7 @@ function describeAsk(message: PreVote | Vote): string {
 /** Entries as runs of one term, for example `4..6/2 7/3`. A configuration entry is listed separately. */
 export function describeEntries(entries: readonly Entry[]): string {
   const runs: string[] = []
-  for (let at = 0; at < entries.length; ) {
+  for (let at = 0; at < entries.length;) {
     const first = entries[at]
     let end = at + 1
     while (end < entries.length && continues(first, entries[end])) end++

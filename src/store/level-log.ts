@@ -73,7 +73,7 @@ export async function syncLogs(folder: string): Promise<void> {
 /** The records of a file in the log format, up to the first that is torn or damaged. */
 export function* recordsOf(log: Buffer): Generator<Buffer> {
   let fragments: Buffer[] = []
-  for (let at = 0; at + HEAD_BYTES <= log.byteLength; ) {
+  for (let at = 0; at + HEAD_BYTES <= log.byteLength;) {
     const end = at + HEAD_BYTES + log.readUInt16LE(at + 4)
     if (end > log.byteLength || log.readUInt32LE(at) !== maskedCrc(log.subarray(at + 6, end))) return
     fragments.push(log.subarray(at + HEAD_BYTES, end))

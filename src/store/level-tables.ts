@@ -60,7 +60,7 @@ export async function liveTables(folder: string): Promise<TableFile[]> {
   if (!/^MANIFEST-\d+\n$/.test(current)) return []
   for (const record of recordsOf(await readFile(join(folder, current.trim())))) {
     // An edit lists its deletions first, so a file that moves to another level stays.
-    for (const edit = new Cursor(record); !edit.isAtEnd; ) {
+    for (const edit = new Cursor(record); !edit.isAtEnd;) {
       const tag = edit.varint()
       // A length, a level, or the one number of any other field.
       const first = edit.varint()
@@ -84,7 +84,7 @@ function verifyTable(table: Buffer): void {
   for (const block of [verifiedBlock(table, footer), verifiedBlock(table, footer)]) {
     const content = block.at(-1) === SNAPPY ? uncompressed(block.subarray(0, -1)) : block.subarray(0, -1)
     const restartCount = content.readUInt32LE(content.byteLength - 4)
-    for (const entries = new Cursor(content.subarray(0, -4 * (restartCount + 1))); !entries.isAtEnd; ) {
+    for (const entries = new Cursor(content.subarray(0, -4 * (restartCount + 1))); !entries.isAtEnd;) {
       const [, keyLength, valueLength] = [entries.varint(), entries.varint(), entries.varint()]
       entries.take(keyLength)
       verifiedBlock(table, new Cursor(entries.take(valueLength)))
@@ -106,7 +106,7 @@ function verifiedBlock(table: Buffer, handle: Cursor): Buffer {
 function uncompressed(compressed: Buffer): Buffer {
   const input = new Cursor(compressed)
   const output = Buffer.alloc(input.varint())
-  for (let at = 0; !input.isAtEnd; ) {
+  for (let at = 0; !input.isAtEnd;) {
     const tag = input.uint(1)
     const [kind, high] = [tag & 3, tag >>> 2]
     if (kind === 0) {

@@ -503,7 +503,7 @@ export function verdictOf(state: DeliveryState | undefined): string | undefined 
 
 function contentOf(bytes: Uint8Array): Pick<Received, 'text' | 'deliveryCount'> {
   const content = { text: '', deliveryCount: 0 }
-  for (const reader = new AmqpReader(bytes); reader.hasMore; ) {
+  for (const reader = new AmqpReader(bytes); reader.hasMore;) {
     const descriptor = reader.descriptor()
     if (descriptor === DESCRIPTOR.header) {
       const header = reader.list()

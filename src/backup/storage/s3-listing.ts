@@ -16,7 +16,7 @@ export interface Listing {
 export async function listObjects(call: S3Call, prefix: string): Promise<Listing> {
   const listing: Listing = { objects: [], children: [] }
   const visited = new Set<string>()
-  for (let page: Record<string, string> = { 'list-type': '2' }; ; ) {
+  for (let page: Record<string, string> = { 'list-type': '2' }; ;) {
     const query = { delimiter: '/', prefix, ...page }
     const { headers, body } = await call({ method: 'GET', key: '', query })
     const xml = body.toString()

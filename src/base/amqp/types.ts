@@ -54,16 +54,7 @@ export type Value =
 
 /** A `char` is a code point, and a `timestamp` is in milliseconds. */
 type NumberType =
-  | 'ubyte'
-  | 'ushort'
-  | 'uint'
-  | 'byte'
-  | 'short'
-  | 'int'
-  | 'float'
-  | 'double'
-  | 'char'
-  | 'timestamp'
+  'ubyte' | 'ushort' | 'uint' | 'byte' | 'short' | 'int' | 'float' | 'double' | 'char' | 'timestamp'
 type BytesType = 'binary' | 'uuid' | 'decimal32' | 'decimal64' | 'decimal128'
 
 export type AmqpType = Exclude<Value['type'], 'encoded'> | 'list' | 'map' | 'array' | 'described'

@@ -36,7 +36,7 @@ export function amqpReads(options: AmqpReadsOptions): Omit<AmqpStore, 'submit'> 
     async changes({ index, member }, signal) {
       await applied(index, signal)
       const endMono = clock.mono() + CHANGES_WAIT_MS
-      for (let after = index; ; ) {
+      for (let after = index; ;) {
         const changes = changesOf(options, member, journal.after(after))
         const isEmpty = changes.ready.length + changes.ended.length === 0 && changes.existing === undefined
         if (!isEmpty || signal.aborted || clock.mono() >= endMono) return changes

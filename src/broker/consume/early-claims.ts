@@ -51,7 +51,7 @@ export class EarlyClaimPlanner {
   /** The parts of one receiver's claim. Empty when no pending message is left that can be claimed. */
   plan(messagesMax: number): ClaimPart[] {
     const parts: ClaimPart[] = []
-    for (let room = messagesMax; room > 0; ) {
+    for (let room = messagesMax; room > 0;) {
       const run = this.#run ?? this.#nextRun()
       if (run === undefined) break
       const { queue, start } = run

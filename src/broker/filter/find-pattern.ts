@@ -20,7 +20,7 @@ export function findPattern(text: string, pattern: readonly number[], start: num
   // Bit n is set if the text so far ends with the first n + 1 code points of the pattern.
   const state = wildcards.map(() => 0)
   const lastBit = 1 << ((pattern.length - 1) % WORD_BITS)
-  for (let at = start; at < text.length; ) {
+  for (let at = start; at < text.length;) {
     const point = text.codePointAt(at) ?? 0
     at += point > 0xffff ? 2 : 1
     const mask = masks.get(point) ?? wildcards

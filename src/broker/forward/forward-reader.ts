@@ -40,7 +40,7 @@ export async function readForwardBatch(
   // All queue ends are captured together, so every later message follows all of this batch in the log.
   const readings = topics.from.queues.flatMap((queue) => startReading(view, forward, queue) ?? [])
   const messages: Uint8Array[] = []
-  for (let bytes = 0; messages.length < BATCH_MESSAGES_MAX && bytes < MOVED_BYTES_TARGET; ) {
+  for (let bytes = 0; messages.length < BATCH_MESSAGES_MAX && bytes < MOVED_BYTES_TARGET;) {
     const next = await earliest(view, reader, readings)
     if (next === undefined) break
     const stored = await reader.read(next.queue, next.at, undefined, ALL_MESSAGES)

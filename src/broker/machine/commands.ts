@@ -58,8 +58,7 @@ export type { QueuePlace, RedriveItem } from './consume/consume-commands.ts'
 
 /** Where a new group starts to read a topic. `latest`: at its creation. `default`: the same, or 0 if nothing was removed. */
 export type StartPolicy =
-  | { readonly from: 'default' | 'earliest' | 'latest' }
-  | { readonly from: 'time'; readonly time: Millis }
+  { readonly from: 'default' | 'earliest' | 'latest' } | { readonly from: 'time'; readonly time: Millis }
 
 export interface CreateGroup extends GroupPolicy {
   readonly type: 'createGroup'

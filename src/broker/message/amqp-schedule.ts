@@ -38,7 +38,7 @@ export function scheduledMsOf(entries: ReadonlyMap<string, Value> | undefined, n
 export function withoutDelays(head: Uint8Array): Uint8Array {
   const into = new AmqpWriter(head.length)
   let hasDelay = false
-  for (const reader = new AmqpReader(head); reader.hasMore; ) {
+  for (const reader = new AmqpReader(head); reader.hasMore;) {
     const descriptor = reader.descriptor()
     into.descriptor(descriptor)
     if (descriptor === DESCRIPTOR.properties) {
@@ -46,7 +46,7 @@ export function withoutDelays(head: Uint8Array): Uint8Array {
       continue
     }
     into.map()
-    for (const entries = reader.map(); entries.hasMore; ) {
+    for (const entries = reader.map(); entries.hasMore;) {
       const isText = entries.peek() === 'string' || entries.peek() === 'symbol'
       const [key, value] = [entries.encoded(), entries.encoded()]
       const name = isText && key !== undefined ? new AmqpReader(key).textBytes() : undefined

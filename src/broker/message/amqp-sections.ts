@@ -84,7 +84,7 @@ export function readSections(
 export function storedEnvelopeOf(header: Header, head: Uint8Array): Envelope {
   let properties: Properties = {}
   let entries: AmqpReader | undefined
-  for (const reader = new AmqpReader(head); reader.hasMore; ) {
+  for (const reader = new AmqpReader(head); reader.hasMore;) {
     const descriptor = reader.descriptor()
     if (descriptor === DESCRIPTOR.properties) properties = readProperties(reader.list())
     else if (descriptor === DESCRIPTOR.applicationProperties) entries = reader.map()
@@ -137,7 +137,7 @@ export function isForDevices(bytes: Uint8Array): boolean {
 function inStandardOrder(bytes: Uint8Array): Uint8Array {
   // A run holds adjacent sections of one kind, so that a body of many sections stays one entry.
   const runs: { readonly descriptor: number; readonly start: number; end: number }[] = []
-  for (const reader = new AmqpReader(bytes); reader.hasMore; ) {
+  for (const reader = new AmqpReader(bytes); reader.hasMore;) {
     const start = reader.at
     const descriptor = reader.descriptor()
     reader.skip()

@@ -270,7 +270,7 @@ function eventsOf(
 
 function* tracedCommands(body: Uint8Array, start: number, skippedBytes: number): Generator<Command> {
   const view = viewOf(body)
-  for (let at = start; at < body.byteLength; ) {
+  for (let at = start; at < body.byteLength;) {
     const end = commandEnd(view, at)
     if (end === undefined) return
     const command =

@@ -108,7 +108,7 @@ export class ResendLeader {
     if (items.some(({ transaction }) => !Number.isSafeInteger(transaction)))
       throw new BrokerError('BAD_REQUEST', 'the number of a transaction has at most 53 bits')
     await readBarrier(log)
-    for (let count = 0; ; ) {
+    for (let count = 0; ;) {
       const target = targetOf(isLedger ? this.#requireLedger(name) : requireTopic(machine, name))
       const rest = items.filter((item) => !machine.resent.has(resentKey(target, item)))
       if (rest.length === 0) return count

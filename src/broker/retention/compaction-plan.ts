@@ -12,11 +12,7 @@ export interface SegmentCost {
 
 /** Why no later segment was considered. */
 export type CompactionLimit =
-  | 'newestSegment'
-  | 'laggingMember'
-  | 'diskSpace'
-  | 'movedMessages'
-  | 'retentionSize'
+  'newestSegment' | 'laggingMember' | 'diskSpace' | 'movedMessages' | 'retentionSize'
 
 export interface PlanRequest {
   /** From the oldest segment on. */

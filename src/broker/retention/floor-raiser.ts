@@ -98,7 +98,7 @@ export class FloorRaiser {
     const { view, retained, exclusively, room } = this.#options
     // Trimming needs no room, and what it removes is not copied.
     if (expiry !== undefined) await exclusively(() => this.#trimmer.trim(expiry.mark, expiry.since))
-    for (let reach: number = target; view.floors.position < target; ) {
+    for (let reach: number = target; view.floors.position < target;) {
       const { start } = this
       const roomBytes = (await room()).bytes
       const step = await exclusively(() => this.#plan(Math.min(target, start + reach), roomBytes, expiry))

@@ -204,7 +204,7 @@ export class KeptMessages {
     const isKnown = known !== undefined && known.start <= start && start <= known.end
     let { end, nextAt } = isKnown ? known : { end: start, nextAt: 0 }
     let reason = isKnown && start < end ? known.reason : 'expired'
-    for (const { nextOffset } = queue; nextAt <= now && end < nextOffset; ) {
+    for (const { nextOffset } = queue; nextAt <= now && end < nextOffset;) {
       end = skipGap(queue.gaps, end)
       if (end >= nextOffset) break
       nextAt = await this.#expiryOf(queue.queue, queueOffset(end))

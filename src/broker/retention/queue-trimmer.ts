@@ -260,7 +260,7 @@ export class QueueTrimmer {
   }
 
   async #dropPagesOf(queue: QueueNumber, endPage: number): Promise<void> {
-    for (let before = -1; ; ) {
+    for (let before = -1; ;) {
       const first = this.#view.queue(queue)?.firstPage
       if (first === undefined || first >= endPage || first === before) return
       before = first

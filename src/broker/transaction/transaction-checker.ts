@@ -138,7 +138,7 @@ export class TransactionChecker extends LeaderJob {
     if (classic.length > 0) await this.#checkClassic(name, classic, nextAt, items)
     // A producer that has not declared the topic is found only by its own transaction, so the probes take turns.
     toAsk.push(...toAsk.splice(0, (this.#unasked.get(topicId)?.misses ?? 0) % Math.max(1, toAsk.length)))
-    for (let start = 0; start < toAsk.length; ) {
+    for (let start = 0; start < toAsk.length;) {
       // A single check probes for a producer first, because its half message is sent to every member that is asked.
       const some = toAsk.slice(start, start === 0 ? 1 : start + CHECKS_AT_ONCE_MAX)
       start += some.length

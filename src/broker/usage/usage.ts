@@ -122,7 +122,7 @@ export class Usage {
     const sizes = new Map<number, number>()
     let total = 0
     for (const range of presentRanges(queue, head.start, head.end)) {
-      for (let start = range.start; start < range.end; ) {
+      for (let start = range.start; start < range.end;) {
         const page = pageOf(start)
         const end = Math.min(range.end, (page + 1) * QUEUE_PAGE_POINTERS)
         const isWhole = end - start === QUEUE_PAGE_POINTERS

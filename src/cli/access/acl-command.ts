@@ -144,7 +144,7 @@ async function remove(user: string, given: readonly string[], options: DecisionO
 
 async function list(user: string | undefined, options: CommonOptions): Promise<void> {
   const policies: UserPolicy[] = []
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = await callAccess(options, 'ListPolicies', {
       user: user ?? '',
       after: policies.at(-1)?.user ?? '',

@@ -5,12 +5,7 @@ import { Code } from '../../rpc/generated/apache-enums.ts'
 import { GrpcCode } from '../../rpc/service.ts'
 
 export type TlsFailure =
-  | 'untrusted'
-  | 'expired'
-  | 'wrongName'
-  | 'tlsNotOffered'
-  | 'tlsRequired'
-  | 'clientCertificate'
+  'untrusted' | 'expired' | 'wrongName' | 'tlsNotOffered' | 'tlsRequired' | 'clientCertificate'
 
 export type AccessFailure = TlsFailure | 'unauthenticated' | 'denied'
 
@@ -69,7 +64,7 @@ export function describeTlsFailure(error: unknown): string | undefined {
 
 function causesOf(error: unknown): object[] {
   const causes: object[] = []
-  for (let at = error; typeof at === 'object' && at !== null && causes.length < CAUSES_MAX; ) {
+  for (let at = error; typeof at === 'object' && at !== null && causes.length < CAUSES_MAX;) {
     causes.push(at)
     at = Reflect.get(at, 'cause')
   }

@@ -96,7 +96,7 @@ function hold(connection: Connection, candidacy: Candidacy, first: Grant): Leade
     })
     const scope = connection.scope(signal)
     try {
-      for (let next = first; !signal.aborted; ) {
+      for (let next = first; !signal.aborted;) {
         grant = next
         cancelExpiry()
         cancelExpiry = clock.timer(Math.max(0, remainingMs(connection, grant)), expire)

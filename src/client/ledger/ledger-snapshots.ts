@@ -109,7 +109,7 @@ export async function loadSnapshot(
   const { index, appendedAtMs, bytes, checksum } = first.snapshot
   const subject = `snapshot ${index} of ledger "${ledger}"`
   async function* download(): AsyncIterable<Uint8Array> {
-    for (let { data } = first, offset = 0, crc = 0; ; ) {
+    for (let { data } = first, offset = 0, crc = 0; ;) {
       offset += data.length
       crc = crc32(data, crc)
       const isLast = offset >= bytes || data.length === 0
@@ -141,7 +141,7 @@ export async function* chunksOf(...parts: readonly SnapshotData[]): AsyncIterabl
       total += bytes.length
       if (total > LEDGER_SNAPSHOT_BYTES_MAX)
         throw new DledgerError('LIMIT_REACHED', `a snapshot has at most ${LEDGER_SNAPSHOT_BYTES_MAX} bytes`)
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const copied = bytes.copy(chunk, filled, at)
         at += copied
         filled += copied

@@ -234,7 +234,7 @@ export function stepsAt(calls: Calls, group: string): GroupSteps {
 async function inventoryAt(calls: Calls, group: string, salt: string): Promise<GroupInventory> {
   const { next, ...first } = await calls.toLeader(INVENTORY_CALL, { salt, page: {} }, { group })
   const topics = [...first.topics]
-  for (let after = next; after !== undefined; ) {
+  for (let after = next; after !== undefined;) {
     const page = await calls.toLeader(INVENTORY_CALL, { salt, page: { after } }, { group })
     topics.push(...page.topics)
     after = page.next

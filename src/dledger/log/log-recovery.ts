@@ -230,7 +230,7 @@ async function writeAgain(
   while (at < end) {
     const file = fileAt(files, at)
     const size = await file.size()
-    for (let offset = at % segmentBytes; offset < size; ) {
+    for (let offset = at % segmentBytes; offset < size;) {
       const bytes = await readFully(file, buffer.subarray(0, size - offset), offset)
       if (bytes.byteLength === 0) break
       await file.write([bytes], offset)

@@ -61,7 +61,7 @@ export class RetainedLog {
   async *bodiesFrom(position: LogPosition): AsyncGenerator<Uint8Array> {
     const { machine } = this.#options
     let index: number = await this.#log.start.firstFrom(position)
-    for (let bytesMax = 0; index <= machine.appliedIndex; ) {
+    for (let bytesMax = 0; index <= machine.appliedIndex;) {
       const records = await this.#log.readRecords(index as LogIndex, machine.appliedIndex, bytesMax)
       const starts = recordStarts(records)
       for (const [n, { at }] of starts.entries()) {

@@ -111,7 +111,7 @@ async function cutUnfinishedRecord(disk: Disk, clock: Clock): Promise<void> {
   const file = await disk.open(segmentPath(start), { create: false })
   try {
     const size = await file.size()
-    for (let at = Math.max(0, mark.position - start); at < size; ) {
+    for (let at = Math.max(0, mark.position - start); at < size;) {
       const parsed = parseHeader(await readFully(file, new Uint8Array(RECORD_HEADER_BYTES), at))
       if (parsed.type !== 'ok' || parsed.header.position !== start + at) return
       if (at + parsed.header.length > size) await file.truncate(at)

@@ -82,8 +82,7 @@ export interface Refusal {
 
 /** The reply to a greeting. `folderRefused`: the refusal is permanent, because the data directory is invalid. */
 export type Verdict =
-  | { readonly accepted: true }
-  | (Refusal & { readonly accepted: false; readonly folderRefused: boolean })
+  { readonly accepted: true } | (Refusal & { readonly accepted: false; readonly folderRefused: boolean })
 
 /**
  * How a connection ended. `closed`: by the peer, or by its OS after the process died. `reset`: the OS reported an

@@ -83,7 +83,7 @@ export class ReferenceResolver {
   async #resolve({ relay, first, lastTerm, bytes, head }: AppendReference): Promise<Uint8Array> {
     const chunks = [head]
     let last: RecordHeader | undefined
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const next = last === undefined ? first : logIndex(last.index + 1)
       const records = await this.#read(relay, next, left)
       last = lastHeader(records)
@@ -120,7 +120,7 @@ function startsAt(records: Uint8Array, index: LogIndex): boolean {
 
 /** `undefined` if there are no records, or one is malformed or incomplete. */
 function lastHeader(records: Uint8Array): RecordHeader | undefined {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const parsed = parseHeader(records, at)
     if (parsed.type !== 'ok') return undefined
     at += parsed.header.length

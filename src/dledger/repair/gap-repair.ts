@@ -267,7 +267,7 @@ export class GapRepair {
 
   async #write(records: readonly LogRecord[]): Promise<void> {
     const { files } = this.#options
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < records.length;) {
       const start = records[at]?.position ?? 0
       const run = runFrom(records, at, this.#options.shape)
       await files.overwrite(Buffer.concat(run.map((record) => record.bytes)), start)

@@ -66,7 +66,7 @@ async function restIn(file: DiskFile, start: number, from: number, index: Record
 async function readAround(file: DiskFile, into: Uint8Array, position: number): Promise<boolean> {
   if ((await readIfReadable(file, into, position)) !== undefined) return true
   let isAll = true
-  for (let at = 0; at < into.byteLength; ) {
+  for (let at = 0; at < into.byteLength;) {
     const next = Math.min(into.byteLength, at + SECTOR_BYTES - ((position + at) % SECTOR_BYTES))
     const sector = into.subarray(at, next)
     if ((await readIfReadable(file, sector, position + at)) === undefined) {

@@ -157,7 +157,7 @@ export async function* readBackup(chunks: AsyncIterable<Uint8Array>): AsyncGener
     throw new BrokerError('FOLDER_REFUSED', message)
   }
   let crc = 0
-  for (let frame: BackupFrame | undefined; frame?.type !== 'end'; ) {
+  for (let frame: BackupFrame | undefined; frame?.type !== 'end';) {
     const head = await bytes.take(HEAD_BYTES)
     const reader = new Reader(head)
     const kind = reader.uint32()

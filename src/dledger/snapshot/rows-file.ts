@@ -79,7 +79,7 @@ export class RowsFile {
 
 /** The leading intact pages, each with its end offset. */
 async function* pagesOf(file: DiskFile): AsyncGenerator<{ readonly page: RowPage; readonly end: number }> {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const head = await readFully(file, new Uint8Array(LENGTH_BYTES), at)
     if (head.byteLength < LENGTH_BYTES) return
     const length = new Reader(head).uint32()

@@ -118,7 +118,7 @@ export async function removeCheckpoint(disk: Disk): Promise<void> {
 async function* rowsOf(file: DiskFile): AsyncGenerator<readonly Row[]> {
   let chain = (await readHeader(file))?.crc
   if (chain === undefined) throw damaged(0)
-  for (let at = HEADER_BYTES; ; ) {
+  for (let at = HEADER_BYTES; ;) {
     const frame = new Reader(await readExactly(file, FRAME_HEADER_BYTES, at))
     const length = frame.uint32()
     if (length > PAGE_BYTES_MAX) throw damaged(at)

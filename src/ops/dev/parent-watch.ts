@@ -29,7 +29,7 @@ export function startersOf(
   describe: (pid: number) => ProcessFacts | undefined = factsOf,
 ): number[] {
   const pids: number[] = []
-  for (let pid = parent; pid > 0 && pids.length <= WRAPPERS_MAX; ) {
+  for (let pid = parent; pid > 0 && pids.length <= WRAPPERS_MAX;) {
     pids.push(pid)
     const facts = describe(pid)
     if (facts === undefined || !(SHELL.test(facts.command) || PACKAGE_RUNNER.test(facts.command))) break

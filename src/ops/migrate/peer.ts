@@ -122,7 +122,7 @@ export class Peer implements Disposable {
   /** The messages in the range, in order. It reads as mqadmin does, which changes no position. */
   async *read(queue: Queue, { start, end }: Range): AsyncGenerator<MessageRecord> {
     const { PULL_NOT_FOUND, PULL_RETRY_IMMEDIATELY, PULL_OFFSET_MOVED } = ResponseCode
-    for (let queueOffset = start; queueOffset < end; ) {
+    for (let queueOffset = start; queueOffset < end;) {
       const fields = {
         ...queue,
         consumerGroup: 'TOOLS_CONSUMER',

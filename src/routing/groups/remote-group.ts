@@ -252,7 +252,7 @@ export class RemoteGroup {
 
   async #watch(link: MemberLink): Promise<void> {
     const { epoch } = link
-    for (let seen = 0; link.epoch === epoch; ) {
+    for (let seen = 0; link.epoch === epoch;) {
       try {
         const request = WATCH_CALL.request.encode({ version: seen, from: this.#options.self() })
         const kind = frameKindOf(WATCH_CALL.address, false)

@@ -53,7 +53,7 @@ export function huffmanText(bytes: Uint8Array, start: number, end: number): stri
   let bitCount = 0
   /** Bits since the last symbol: they must be padding at the end. */
   let open = 0
-  for (let at = start; at < end || bitCount > 0; ) {
+  for (let at = start; at < end || bitCount > 0;) {
     if (bitCount < 8 && at < end) {
       bits = ((bits << 8) | (bytes[at] as number)) & 0xffff
       bitCount += 8

@@ -319,7 +319,7 @@ export class ByteBudget {
   #oldestStalled(spared: ClientBytes | undefined): ClientBytes | undefined {
     const stalledMono = this.#clock.mono() - STALLED_MS
     let slowBytes = 0
-    for (let next = this.#ring.next; next !== this.#ring && next.sinceMono <= stalledMono; ) {
+    for (let next = this.#ring.next; next !== this.#ring && next.sinceMono <= stalledMono;) {
       const holder = next
       next = holder.next
       if (holder === spared) continue

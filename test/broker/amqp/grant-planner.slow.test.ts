@@ -246,7 +246,7 @@ test('a connection that holds its limit of claims waits, until it settles one', 
   const consumer = await world.attach()
   await sendMany(world, consumer.connection, { body: 'x' }, CLAIMS_PER_CONNECTION_MAX + 1)
   const held: Receipt[] = []
-  for (let isExhausted = false; !isExhausted; ) {
+  for (let isExhausted = false; !isExhausted;) {
     const result = resultAs((await world.submit(takeOf(consumer)))[0], 'taken')
     held.push(...result.receipts)
     isExhausted = result.isExhausted

@@ -46,7 +46,7 @@ describe('at a bound nothing is forgotten, and what comes next waits:', () => {
     scene.receive({ max: 1 })
     expect(scene.receive()).toEqual([])
     scene.send(...Array.from({ length: IN_FLIGHT_PER_GROUP_QUEUE_MAX }, (_, i) => `b${i}x`))
-    for (let left = IN_FLIGHT_PER_GROUP_QUEUE_MAX - 2; left > 0; ) {
+    for (let left = IN_FLIGHT_PER_GROUP_QUEUE_MAX - 2; left > 0;) {
       left -= scene.receive({ client: 2, max: Math.min(left, 2_000) }).length
     }
     expect(scene.machine.consumer(1, 1)?.inFlight).toBe(IN_FLIGHT_PER_GROUP_QUEUE_MAX - 1)

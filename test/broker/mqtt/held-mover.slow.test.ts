@@ -168,7 +168,7 @@ test('a compaction keeps what is owed, and neither plans nor copies what subscri
   const { compaction } = sim.broker.retention
   const { target, copiedBytes } = await sim.finish(compaction.plan({ ignoreLagging: false }))
   expect([target >= 5 * SEGMENT_BYTES, copiedBytes < SEGMENT_BYTES / 2]).toEqual([true, true])
-  for (let start = 0; start < target; )
+  for (let start = 0; start < target;)
     start = await sim.finish(compaction.step({ ignoreLagging: false, target }), 100)
   expect(movedMessages(sim.broker.machine)).toBe(BACKLOG.length)
   sim.crash(new Prng(1))

@@ -119,7 +119,7 @@ test('in 500 records of a running member are all found and repaired by one readi
   const log = await reopen('member', peer)
   log.integrity.knowCommitted(() => log.lastIndex)
   flipBits('member', peer, 3)
-  for (let next = logIndex(1); ; ) {
+  for (let next = logIndex(1); ;) {
     const checked = await log.integrity.check(next, 1 << 18)
     if (checked === null) break
     expect(checked.intact).toBe(true)

@@ -81,7 +81,7 @@ async function scrub(group: SimGroup, member: SimMember): Promise<void> {
   if (log === null) return
   let done = false
   const read = async (): Promise<void> => {
-    for (let next = logIndex(1); ; ) {
+    for (let next = logIndex(1); ;) {
       const checked = await log.integrity.check(next, 1 << 16)
       if (checked === null) break
       expect(checked.intact).toBe(true)

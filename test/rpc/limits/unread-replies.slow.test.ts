@@ -56,7 +56,7 @@ function world(limitBytes: number) {
     upload.resize(0)
     const results: boolean[] = []
     void read('other', bytes).then((isGranted) => results.push(isGranted))
-    for (await settle(); results.length === 0; ) await run(10)
+    for (await settle(); results.length === 0;) await run(10)
     return results[0] ? clock.mono() - startMono : Infinity
   }
   /** A receive whose reply stays in memory. */

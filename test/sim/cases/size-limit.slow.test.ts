@@ -167,7 +167,7 @@ const SCALE = 4
 /** Sends a 32nd of a segment every 250 ms, or when the last send was answered. Returns the longest wait and the largest log. */
 async function sendFor(sim: SimBroker, ms: number): Promise<{ waitMs: number; segments: number }> {
   const most = { waitMs: 0, segments: 0 }
-  for (const endMono = sim.clock.mono() + ms; sim.clock.mono() < endMono; ) {
+  for (const endMono = sim.clock.mono() + ms; sim.clock.mono() < endMono;) {
     const startMono = sim.clock.mono()
     await sim.finish(sim.broker.operations.send(message('fill', large(8))), 250)
     most.waitMs = Math.max(most.waitMs, sim.clock.mono() - startMono)

@@ -6,8 +6,7 @@ import { SEGMENT_BYTES } from './backups.ts'
 import { MOUNT, type Workspace } from './world.ts'
 
 export type Hosts =
-  | { hosts: string[]; sites?: undefined }
-  | { hosts?: undefined; sites: Record<string, string[]> }
+  { hosts: string[]; sites?: undefined } | { hosts?: undefined; sites: Record<string, string[]> }
 
 export interface DeploymentText {
   nameServers?: []

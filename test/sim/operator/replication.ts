@@ -118,7 +118,7 @@ export function settle(world: World): Leader[] {
   const all = membersIn(world)
   const fencedCount = (): number => all.filter(({ data }) => data.fenced !== undefined).length
   // A fenced member fences the peers that greet it.
-  for (let before = -1; before < (before = fencedCount()); ) for (const member of all) greetPeers(member, all)
+  for (let before = -1; before < (before = fencedCount());) for (const member of all) greetPeers(member, all)
   const leaders: Leader[] = []
   const isFree = (one: Member): boolean => !leaders.some(({ followers }) => followers.includes(one))
   for (const member of all.toSorted((a, b) => Number(b.process.isLeader) - Number(a.process.isLeader))) {

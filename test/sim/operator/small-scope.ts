@@ -71,7 +71,7 @@ function eventsOn([host, ...others]: readonly string[], first: number): string[]
  * commands that it names must be admitted, and the first option that changes the rank must lower it.
  */
 async function checkDescent(sequence: Sequence): Promise<void> {
-  for (let rank = rankOf(sequence); rank > 0; ) {
+  for (let rank = rankOf(sequence); rank > 0;) {
     const { command, advice } = sequence.outcome ?? {}
     if (command === undefined || advice === undefined) throw new Violation('a command fails without advice')
     let next: Sequence | undefined

@@ -54,7 +54,7 @@ export class Operator {
     const { floor, target } = await this.run('log compact', ({ broker }) =>
       broker.retention.compaction.plan(request),
     )
-    for (let start = floor; start < target; ) {
+    for (let start = floor; start < target;) {
       start = await this.run(`log compact from ${start} to ${target}`, ({ broker }) =>
         broker.retention.compaction.step({ ...request, target }),
       )

@@ -151,7 +151,7 @@ test('a topic and a group chart their own rate and lag', async () => {
   await expectLag('3', '3')
   expect((await figures(topic, 'Send rate'))[0]).toMatch(/^0\.0[56]\/s$/)
   const consumer = client.consumer({ topic: 'parcels', group: 'shipping' })
-  for (let left = 3; left > 0; ) {
+  for (let left = 3; left > 0;) {
     for (const message of await consumer.receive({ batchSize: 3 })) {
       await message.ack()
       left--

@@ -136,7 +136,7 @@ async function pullAll({ producer, consumer }: Clients): Promise<{ readonly body
   const queue = { topic: NAME, queueId: 0 }
   const end = await producer.endOffset(NAME, queue.queueId, CALL_MS_MAX)
   const messages = []
-  for (let offset = 0; offset < end; ) {
+  for (let offset = 0; offset < end;) {
     const pulled = await consumer.pull({
       ...queue,
       group: NAME,

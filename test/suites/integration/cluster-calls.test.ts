@@ -131,7 +131,7 @@ test('administration covers both groups, and reports one that is down', async ()
     sent.push((await apache('AdminSendMessage', { topic, body: Buffer.from('x') })).messageId)
   }
   const browsed: string[] = []
-  for (let next: QueryCalls['BrowseMessages']['response']['next'] = []; ; ) {
+  for (let next: QueryCalls['BrowseMessages']['response']['next'] = []; ;) {
     const page = await query('BrowseMessages', { topic: 'invoices', messagesMax: 3, next })
     browsed.push(...page.messages.map(({ messageId }) => messageId))
     next = page.next

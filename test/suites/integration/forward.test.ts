@@ -37,7 +37,7 @@ async function bodiesOf(topic: string, queues: number): Promise<string[]> {
   const bodies: string[] = []
   for (let queueId = 0; queueId < queues; queueId++) {
     const end = await client.queryOffset({ topic, queueId }, 'end')
-    for (let offset = 0; offset < end; ) {
+    for (let offset = 0; offset < end;) {
       const pulled = await client.pull({ topic, queueId, group: 'g', offset, messagesMax: 32, waitMs: 0 })
       bodies.push(...pulled.messages.map(({ body }) => Buffer.from(body).toString()))
       offset = pulled.nextOffset

@@ -75,7 +75,7 @@ export async function startSeaweed(folder: string): Promise<Seaweed> {
     signal: (name) => void weed.kill(name),
     async fill() {
       const url = `http://${HOST}:${masterPort}/vol/grow?collection=filler&count=1`
-      for (let isGrown = true; isGrown; ) isGrown = (await fetch(url)).ok
+      for (let isGrown = true; isGrown;) isGrown = (await fetch(url)).ok
     },
     async close() {
       weed.kill('SIGKILL')

@@ -22,7 +22,7 @@ export function* faultsOf(run: Run, site: Site, random: Prng): Generator<Fault, 
       'transfer',
       'kill-name-server',
     ] as const
-    for (const left = new Set(kinds); left.size > 0; ) {
+    for (const left = new Set(kinds); left.size > 0;) {
       const kind = random.pick([...left])
       left.delete(kind)
       const { server, group, id } = random.pick(site.members.filter((member) => !member.server.isLasting))

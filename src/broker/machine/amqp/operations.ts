@@ -280,14 +280,7 @@ type Unconverted =
   | Refused
 
 export type Request =
-  | Unconverted
-  | Attach
-  | Resolve
-  | Declare
-  | Bar
-  | Take
-  | Send<Transfer>
-  | Commit<Transfer>
+  Unconverted | Attach | Resolve | Declare | Bar | Take | Send<Transfer> | Commit<Transfer>
 
 export type Operation = Unconverted | Attach | Grant | Send<StoredTransfer> | Commit<StoredTransfer>
 

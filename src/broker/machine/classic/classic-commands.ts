@@ -141,13 +141,6 @@ export interface SetQueueMapping {
 
 /** The commands that change one consumer group. */
 export type ClassicGroupCommand =
-  | JoinGroup
-  | LeaveGroup
-  | SetLocks
-  | SetProtocol
-  | SetConsumeMode
-  | SetPopped
-  | CommitOffset
-  | Requeue
+  JoinGroup | LeaveGroup | SetLocks | SetProtocol | SetConsumeMode | SetPopped | CommitOffset | Requeue
 
 export type ClassicCommand = SendToQueue | ClassicGroupCommand | DeferChecks | SetQueueMapping

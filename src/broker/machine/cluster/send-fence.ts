@@ -31,7 +31,7 @@ export function fenceOf(
   const { own } = state.brokerGroups
   const closure = closureOf(state, isClassic)
   if (closure === undefined && (own === undefined || topic.placement === undefined)) return undefined
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const isTyped = bytes.getUint8(at) === TYPED_VERSION
     const reason =
       closure ?? (own && isTyped && !isClassic ? keyFence(own.name, topic, bytes, at) : undefined)

@@ -81,10 +81,4 @@ export interface Expire {
 }
 
 export type ConsumeCommand =
-  | UpdateOffset
-  | ForwardDead
-  | ResetOffsets
-  | Redrive
-  | RedriveSelected
-  | ClaimRepeat
-  | Expire
+  UpdateOffset | ForwardDead | ResetOffsets | Redrive | RedriveSelected | ClaimRepeat | Expire

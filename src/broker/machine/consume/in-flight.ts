@@ -126,7 +126,7 @@ export class InFlight<Claim extends Placed, Range extends RangeOf<Claim>> {
   /** The number of ranges that start at or before an offset. */
   #rangesUpTo(offset: QueueOffset): number {
     let start = 0
-    for (let end = this.#ranges.length; start < end; ) {
+    for (let end = this.#ranges.length; start < end;) {
       const middle = (start + end) >> 1
       if ((this.#ranges[middle] as Range).offset <= offset) start = middle + 1
       else end = middle

@@ -377,7 +377,7 @@ export function renew(state: MachineState, command: Renew): Reply {
     return refused('BAD_REQUEST', `an invisible time is at most ${INVISIBLE_MS_MAX} ms`)
   }
   const { deliveries, invisibleMs } = command
-  for (let at = 0; at < deliveries.length; ) {
+  for (let at = 0; at < deliveries.length;) {
     // Acknowledgements often overtake the renewal that confirms a push consumer's delivery.
     const run = heldRun(state, deliveries, at, true)
     const isWhole = run !== undefined && run.bits === run.range.bits

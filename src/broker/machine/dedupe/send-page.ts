@@ -130,7 +130,7 @@ export function readSendPage(value: Uint8Array): SendSlot[] {
 
 function readSlots(reader: Reader, count: number): SendSlot[] {
   const slots: SendSlot[] = []
-  for (let stampMs = 0; slots.length < count; ) {
+  for (let stampMs = 0; slots.length < count;) {
     const key = new MessageKey(
       reader.uint32(),
       reader.uint32(),

@@ -43,7 +43,7 @@ export function removeSnapshots(state: LedgerState, ledger: Ledger, removed: rea
   for (const snapshot of removed) {
     assert(snapshot.ownerId === ledger.id, 'a ledger deletes only its own snapshots')
     const chunks = chunksOf(state, snapshot)
-    for (let isGone = false; !isGone; ) isGone = chunks.remove()
+    for (let isGone = false; !isGone;) isGone = chunks.remove()
     state.delete(chunks)
     state.rows.remove(snapshot)
     ledger.snapshots = ledger.snapshots.filter((one) => one !== snapshot)

@@ -17,8 +17,7 @@ export type LiteAction = (typeof LITE_ACTIONS)[number]
 
 /** Where a group starts in lite topics (apache.rocketmq.v2: OffsetOption). `tail`: `value` messages before the end. */
 export type LiteStart =
-  | { readonly from: 'min' | 'max' }
-  | { readonly from: 'offset' | 'tail'; readonly value: number }
+  { readonly from: 'min' | 'max' } | { readonly from: 'offset' | 'tail'; readonly value: number }
 
 /** Changes which lite topics a client subscribes to, and renews its lease. A wildcard group uses only `newPositions`. */
 export interface SyncLite {

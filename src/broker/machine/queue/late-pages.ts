@@ -49,7 +49,7 @@ export class LatePages {
 
   /** The pages in `[start, end)` with a pointer below `position`, in order. The pages may change between two results. */
   *find(start: number, end: number, position = Number.POSITIVE_INFINITY): Generator<LatePage> {
-    for (let at = this.#indexOf(start); at < this.#numbers.length && this.#at(at) < end; ) {
+    for (let at = this.#indexOf(start); at < this.#numbers.length && this.#at(at) < end;) {
       if (this.#at(at + 1) >= position) {
         at += STRIDE
         continue

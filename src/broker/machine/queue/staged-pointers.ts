@@ -18,7 +18,7 @@ export function stagedPointers(
 ): Uint8Array {
   const view = viewOf(messages)
   const pointers = new Writer(4096)
-  for (let at = 0; at < messages.length; ) {
+  for (let at = 0; at < messages.length;) {
     const isTyped = view.getUint8(at) === TYPED_VERSION
     const type = view.getUint8(at + 1)
     const size = (isTyped ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES) + view.getUint32(at + 20)

@@ -67,7 +67,7 @@ export function cutGaps(
 ): { readonly cost: number; readonly isFinished: boolean } {
   let cost = 0
   for (const range of planGaps(state, queue, end).ranges) {
-    for (let { start } = range; start < range.end; ) {
+    for (let { start } = range; start < range.end;) {
       if (cost >= costMax) return { cost, isFinished: false }
       const countMax = (costMax - cost) * (queue.moved.size > costMax ? 1 : QUEUE_PAGE_POINTERS)
       const isExpired = start >= expiredFrom

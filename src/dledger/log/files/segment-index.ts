@@ -89,7 +89,7 @@ export async function writeSegmentIndex(
     const head = encodeHead(facts)
     await file.write([head], 0)
     let [crcToOffsets, crcOfHeaderCrcs] = [crc32(head), 0]
-    for (let done = 0; done < facts.count; ) {
+    for (let done = 0; done < facts.count;) {
       const page = await pageOf(facts.firstIndex + done)
       const [offsets, headerCrcs] = [bigEndian(page.offsets), bigEndian(page.headerCrcs)]
       await file.write([offsets], layout.offsetsAt + done * WORD_BYTES)

@@ -306,7 +306,7 @@ function errorOf(outer: AmqpReader): AmqpError | undefined {
 function fieldsOf(outer: AmqpReader): Fields | undefined {
   if (outer.takeNull()) return undefined
   const fields = new Map<string, Value>()
-  for (const map = outer.map(); map.hasMore; ) fields.set(required(map.text(), 'key'), valueOf(map))
+  for (const map = outer.map(); map.hasMore;) fields.set(required(map.text(), 'key'), valueOf(map))
   return fields
 }
 

@@ -158,7 +158,7 @@ async function listAcls(access: AccessAdmin, command: Command): Promise<object[]
     textField(command, 'resourceFilter', ''),
   ]
   const acls: object[] = []
-  for (let after: string | undefined = ''; after !== undefined; ) {
+  for (let after: string | undefined = ''; after !== undefined;) {
     const { policies, more } = await access.listPolicies({ user: '', after })
     for (const { user, entries } of policies) {
       const matching = entries.filter((entry) => entry.resource.includes(resource))

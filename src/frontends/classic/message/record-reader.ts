@@ -35,7 +35,7 @@ export interface MessageRecord {
 /** Throws `BytesError`. */
 export function readRecords(bytes: Buffer): MessageRecord[] {
   const records: MessageRecord[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const record = readRecord(bytes.subarray(at))
     records.push(record)
     at += record.bytes.length

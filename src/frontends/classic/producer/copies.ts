@@ -97,7 +97,7 @@ interface Item {
 
 function itemsOf(body: Buffer): Item[] {
   const items: Item[] = []
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     if (items.length === COPY_MESSAGES_MAX)
       throw new BytesError(`a copy has at most ${COPY_MESSAGES_MAX} messages`)
     const record = readRecord(body.subarray(at + DUE_BYTES))

@@ -70,7 +70,7 @@ test('a lookup at any step of a topic deletion leaves no link or subscription be
   const queue = scene.attach(connection, sourceOf('t'))
   scene.take(queue, 5)
   scene.one({ type: 'deleteTopic', name: 't' })
-  for (let operation; (operation = scene.machine.bulkOperation) !== undefined; ) {
+  for (let operation; (operation = scene.machine.bulkOperation) !== undefined;) {
     expect(scene.outcome({ type: 'lookup', connection, subscription: DURABLE })).toBe('attached')
     scene.check()
     scene.one({ type: 'bulkStep', operation, items: scene.machine.bulkItems().slice(0, 1) })

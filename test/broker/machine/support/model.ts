@@ -197,7 +197,7 @@ export class Model extends ModelCatalog implements ConsumeModel {
     const topic = [...this.topics.values()].find(({ id }) => id === topicId)
     if (topic === undefined) return refusal('TOPIC_NOT_FOUND')
     const sent = []
-    for (let at = 0; at < messages.byteLength; ) {
+    for (let at = 0; at < messages.byteLength;) {
       const header = readStoredHeader(messages, at)
       if (header === undefined) throw new Error('a message is whole')
       const { identityA, identityB, bodyLength, bodyCrc, headerBytes, rawLength, value } = header

@@ -83,7 +83,7 @@ export function ping(text = 'pingpong', flags = 0): Buffer {
 /** The frames in bytes that hold whole frames. */
 export function framesIn(bytes: Buffer): WireFrame[] {
   const frames: WireFrame[] = []
-  for (let at = 0; at < bytes.byteLength; ) {
+  for (let at = 0; at < bytes.byteLength;) {
     const end = at + 9 + bytes.readUIntBE(at, 3)
     if (end > bytes.byteLength) throw new Error('a frame is cut')
     frames.push({

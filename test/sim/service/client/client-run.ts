@@ -87,7 +87,7 @@ export class ClientRun {
     scene.phase = 'faulty'
     for (let at = 0; at < PROGRAM_COUNT; at++) this.#spawn(this.#drive(at))
     const episodes = EPISODES.filter((episode) => faults.has(episode))
-    for (const endMs = cluster.nowMs + faultMs; cluster.nowMs < endMs; ) {
+    for (const endMs = cluster.nowMs + faultMs; cluster.nowMs < endMs;) {
       await cluster.sleep(prng.below(5_000))
       if (episodes.length === 0) continue
       await runEpisode(prng.pick(episodes), { scene, world: this.#world, prng, programs: this.#programs })

@@ -10,7 +10,7 @@ export async function storedIn(cluster: Cluster): Promise<Stored[]> {
   const stored: Stored[] = []
   for (const topic of Object.keys(TOPICS)) {
     for (let queueId = 0; queueId < QUEUE_COUNT; queueId++) {
-      for (let offset = 0, endOffset = -1; offset !== endOffset; ) {
+      for (let offset = 0, endOffset = -1; offset !== endOffset;) {
         const request = { topic, queueId, group: 'TOOLS_CONSUMER', isDetached: true, offset, messagesMax: 32 }
         const { messages, nextOffset } = await cluster.retryOnLeader(({ broker, clock }) =>
           broker.classic.pull({ ...request, ...pollOf('*', clock.mono()) }),

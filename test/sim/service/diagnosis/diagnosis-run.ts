@@ -75,7 +75,7 @@ export class DiagnosisRun {
   #repeat(pauseMsMax: number, round: (prng: Prng) => Promise<void>): void {
     const [cluster, prng] = [this.#cluster, this.#prng.split()]
     const repeat = async (): Promise<void> => {
-      for (await cluster.sleep(prng.below(pauseMsMax)); cluster.nowMs < this.#endMs; ) {
+      for (await cluster.sleep(prng.below(pauseMsMax)); cluster.nowMs < this.#endMs;) {
         await round(prng)
         await cluster.sleep(prng.below(pauseMsMax, 1))
       }

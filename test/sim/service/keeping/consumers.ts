@@ -60,7 +60,7 @@ export async function seekToEnd(at: Group, reader: Reader, topic: string): Promi
 export function storedKeys(at: Group, topic: string): Promise<string[][]> {
   return inAllQueues(topic, async (queue) => {
     const keys: string[] = []
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const request = { ...queue, group: 'TOOLS_CONSUMER', isDetached: true, offset, messagesMax: 32 }
       const { messages, nextOffset } = await at.call('peek', ({ broker, clock }) =>
         broker.classic.pull({ ...request, ...pollOf('*', clock.mono()) }),

@@ -178,7 +178,7 @@ export class Scene {
       const brokerGroup = at.cluster.group
       this.cluster.tally.add('reached: kept message drained', topic.owedTo(reader.name, brokerGroup).length)
       const endMs = this.cluster.nowMs + (this.#mayStall.has(reader) ? FORMER_FILTER_MS : 0)
-      for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX; ) {
+      for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX;) {
         if ((await this.poll(reader, topic, at, { waitMs: emptyPolls * 300 })) > 0) continue
         if (topic.owedTo(reader.name, brokerGroup).length === 0) break
         if (this.cluster.nowMs < endMs) await this.cluster.sleep(FILTER_ROUND_MS)

@@ -120,7 +120,7 @@ export class Sites {
     }
     const isJoint = (): boolean =>
       leader?.parts?.members.inLog.some(({ role }) => role === 'leaving') !== false
-    for (const endMs = cluster.nowMs + SWITCH_MS_MAX; !isJoint() && cluster.nowMs < endMs; )
+    for (const endMs = cluster.nowMs + SWITCH_MS_MAX; !isJoint() && cluster.nowMs < endMs;)
       await cluster.sleep(Math.max(0.2, cluster.settings.linkUs / 4000))
     if (this.#prng.chance(0.7)) await this.#roundTrips()
   }

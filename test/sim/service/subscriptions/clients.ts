@@ -145,7 +145,7 @@ export class Clients {
     // Invisible times pause in a broker group that is down.
     if (brokers.apart?.isDown !== true) subscription.mayHold = false
     for (const at of groups) {
-      for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX; ) {
+      for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX;) {
         let count = 0
         for (const instance of subscription.filters.keys())
           count += await this.poll(consumer, topic, at, { waitMs: emptyPolls * 300, instance })

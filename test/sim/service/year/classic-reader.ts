@@ -53,7 +53,7 @@ export class ClassicReader implements Reader {
     const stored = await this.#group.call('offset', async ({ broker }) =>
       broker.classic.getOffset(group, queue),
     )
-    for (let offset = stored ?? 0; ; ) {
+    for (let offset = stored ?? 0; ;) {
       const request = { ...queue, group, offset, messagesMax, filter: ALL }
       const { messages, nextOffset } = await this.#group.call('pull', ({ broker, clock }) =>
         broker.classic.pull({ ...request, pollUntilMono: clock.mono(), signal: new Aborter() }),

@@ -144,7 +144,7 @@ export class Group {
       if (error instanceof BrokerError) refusal = `${error.code}: ${error.message}`
       throw error
     }
-    for (const endMs = this.cluster.nowMs + LIMIT_MS; ; ) {
+    for (const endMs = this.cluster.nowMs + LIMIT_MS; ;) {
       const answer = await this.world.call(this.cluster, undefined, (one) => run(one).catch(noteRefusal), 1)
       if (answer !== undefined) return answer.value
       assert(this.cluster.nowMs < endMs, 'a call succeeds', { name, refusal })

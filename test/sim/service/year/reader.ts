@@ -21,7 +21,7 @@ export async function drain({ cluster }: Group, reader: Reader): Promise<void> {
   cluster.note(`${account.name} drains ${account.owed.length} kept messages`)
   cluster.tally.add('reached: kept message drained', account.owed.length)
   await reader.letGo()
-  for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX; ) {
+  for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX;) {
     if ((await reader.consume(BATCH, emptyPolls * 300)) > 0) continue
     if (account.owed.length === 0) return
     emptyPolls++

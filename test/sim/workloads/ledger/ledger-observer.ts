@@ -46,7 +46,7 @@ export class LedgerObserver {
   texts({ id, firstIndex, nextIndex }: LedgerView): string[] {
     const floor = this.ledgers.neededFrom() ?? Infinity
     const texts: string[] = []
-    for (let index: number = firstIndex; index < nextIndex; ) {
+    for (let index: number = firstIndex; index < nextIndex;) {
       const page = this.ledgers.pageAt(id, index)
       assert(page !== undefined && page.lowestPosition >= floor, 'retained bytes hold the log floor', {
         id,

@@ -10,8 +10,7 @@ import type {
 import type { LedgersView, LedgerView } from '../../../../src/broker/machine/ledger/view.ts'
 
 export type SnapshotCall =
-  | LedgerCommand
-  | { readonly type: 'append'; readonly ledgerId: number; readonly texts: readonly string[] }
+  LedgerCommand | { readonly type: 'append'; readonly ledgerId: number; readonly texts: readonly string[] }
 
 /** The intended data of an upload. The id determines it, so the oracle need not trust the chunks. */
 export function contentOf(uploadId: string): Buffer {

@@ -117,7 +117,7 @@ async function seedDeadLetters(client: Client): Promise<void> {
   }))
   await client.sendBatch('emails', emails)
   const consumer = client.consumer({ topic: 'emails', group: 'mailer' })
-  for (let returned = 0; returned < DEAD_LETTERS; ) {
+  for (let returned = 0; returned < DEAD_LETTERS;) {
     const messages = await consumer.receive({ batchSize: 32 })
     await Promise.all(messages.map((message) => message.changeInvisible(0)))
     returned += messages.length

@@ -133,7 +133,7 @@ test('each message is counted once, also across a change of leader', async () =>
     )
   const exchange = async (batches: number): Promise<void> => {
     for (let batch = 0; batch < batches; batch++) await send()
-    for (let left = batches * BATCH; left > 0; ) {
+    for (let left = batches * BATCH; left > 0;) {
       const messages = await consumer.receive({ batchSize: 32 })
       await Promise.all(messages.map((message) => message.ack()))
       left -= messages.length

@@ -30,7 +30,7 @@ export function RedriveDialog({ group, plan, onClose }: RedriveDialogProps): JSX
     }
     for (const { brokerGroup, ends } of plan.parts) {
       const request = { group, to: to.trim(), brokerGroup, ends: [...ends] }
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const step = await view<typeof redriveStepView>('redrive-step', request)
         count(step)
         isDone = step.moved === 0
