@@ -56,6 +56,8 @@ describe('three hosts', () => {
     expect(output).toContain('vm1: the program runuser is missing')
     expect(output).toMatch(/vm2: this build does not run as the user dledger.*Permission denied/)
     expect(output).toMatch(/vm3: .*that of the workstation does not run.*libstdc\+\+/)
+    await lab.asRoot('vm3', 'ldconfig\nrm /usr/lib/*-linux-gnu/libatomic.so.1')
+    expect(await operator.harmlessRefusal(DEPLOY, SERVERS)).toContain('Install the package libatomic1')
     await lab.asRoot('vm1', 'mv ~root/runuser /usr/sbin')
     await lab.asRoot('vm2', 'umount /opt/dledger')
     await lab.asRoot('vm3', 'ldconfig')
