@@ -1,11 +1,12 @@
 /** Groups of this build and of an earlier one, started alike. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { setSecurity } from '../harness/clients/security.ts'
 import { Group, type GroupOptions } from '../harness/group.ts'
 import { loopbackPlaces } from '../harness/member.ts'
+import { installPackages } from '../harness/packages.ts'
 import { serverPorts } from '../harness/ports.ts'
 import { programOf, projectFolder } from '../harness/processes.ts'
 import type * as allocator from '../src/config/allocator.ts'
@@ -54,7 +55,7 @@ async function allocatorSettings(root: string): Promise<string[]> {
   return Object.entries(ALLOCATOR_ENVIRONMENT).map(([name, value]) => `${name}=${process.env[name] ?? value}`)
 }
 
-/** Compiles and bundles a commit as `npm run build` does, with the installed packages. */
+/** Compiles and bundles a commit as `npm run build` does, with its own packages. */
 function build(commit: string, folder: string): void {
   mkdirSync(folder, { recursive: true })
   if (readdirSync(folder).length > 0)
@@ -64,7 +65,7 @@ function build(commit: string, folder: string): void {
     void execFileSync(program, args, { cwd: folder, stdio: 'inherit' })
   run('git', '-C', root, 'archive', '-o', join(folder, 'sources.tar'), commit)
   run('tar', '-xf', 'sources.tar')
-  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+  installPackages(folder)
   run(
     process.execPath,
     join('node_modules', 'typescript', 'bin', 'tsc'),

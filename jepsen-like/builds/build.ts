@@ -15,6 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { installPackages } from '../../harness/packages.ts'
 import { projectFolder } from '../../harness/processes.ts'
 import { LAST_RELEASE } from '../../harness/releases.ts'
 import { partsOf } from '../nemesis/schedule.ts'
@@ -25,6 +26,7 @@ import { compileAt, copySources, mutated, type SourceEdit } from './sources.ts'
 /** The fault that needs an older build. */
 const UPGRADE = 'rolling-upgrade'
 const FOLDERS = ['bin', 'proto']
+const NPM_FILES = ['package.json', 'package-lock.json']
 const CACHE = 'dist-releases'
 const BUNDLER = 'scripts/bundle.mjs'
 const EMIT_ONLY = ['--noCheck', '--sourceMap', 'false']
@@ -77,7 +79,8 @@ export function buildBroken(root: string, folder: string, bugs: readonly SourceE
     const file = join(folder, 'src', bug.file)
     writeFileSync(file, mutated(readFileSync(file, 'utf8'), bug))
   }
-  finish(root, folder)
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+  compile(root, folder)
   // The control run uses bundles, and members start much more slowly without them.
   execFileSync(process.execPath, [join(root, BUNDLER), join(folder, 'dist')])
 }
@@ -91,21 +94,18 @@ export function withOlder(options: RunOptions, root: string): RunOptions {
   return status === 0 ? { ...options, upgradeFrom: LAST_RELEASE.commit } : options
 }
 
-/**
- * Builds a commit, branch or tag of the repository against the current `node_modules`. A package that only a released
- * version needs (`selfsigned`) therefore remains a development dependency.
- */
+/** Builds a commit, branch or tag of the repository with its own packages. */
 function buildCommit(root: string, folder: string, commit: string, extras: readonly string[] = []): void {
-  const names = ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json', ...FOLDERS, ...extras]
+  const names = ['src', 'tsconfig.json', 'tsconfig.build.json', ...NPM_FILES, ...FOLDERS, ...extras]
   const archive = join(folder, 'sources.tar')
   git(root, 'archive', '-o', archive, commit, ...names)
   execFileSync('tar', ['-xf', archive, '-C', folder])
   rmSync(archive)
-  finish(root, folder)
+  installPackages(folder)
+  compile(root, folder)
 }
 
-function finish(root: string, folder: string): void {
-  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+function compile(root: string, folder: string): void {
   const said = compileAt(root, folder, EMIT_ONLY)
   if (said !== '') throw new Error(`the build in ${folder} does not compile: ${said}`)
 }

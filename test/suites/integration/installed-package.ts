@@ -54,7 +54,7 @@ export async function installPackage(tarball?: string): Promise<InstalledPackage
 /**
  * Copies the built checkout into the layout of a global installation, which costs far less than npm does.
  * test/suites/release/package.test.ts checks that npm installs every file that the copy can load. The program of `release`, a directory
- * of `releaseBuild`, replaces that of the checkout. npm cannot pack such a directory, whose `node_modules` is a link.
+ * of `releaseBuild`, and its libraries replace those of the checkout.
  */
 export async function copyPackage(release?: string): Promise<InstalledPackage> {
   const prefix = publicDirectory()
@@ -63,15 +63,12 @@ export async function copyPackage(release?: string): Promise<InstalledPackage> {
   const manifest = JSON.parse(readFileSync(join(CHECKOUT, 'package.json'), 'utf8')) as {
     bin: Record<string, string>
   }
-  const paths = new Set(packageEntries(CHECKOUT).keys())
-  // A release can load libraries that the checkout has only in its bundles.
-  for (const path of release === undefined ? [] : packageEntries(release).keys())
-    if (path.startsWith('node_modules/')) paths.add(path)
-  await exec('cp', ['-R', '--parents', ...paths, root], { cwd: CHECKOUT })
+  await exec('cp', ['-R', '--parents', ...packageEntries(CHECKOUT).keys(), root], { cwd: CHECKOUT })
   if (release !== undefined) {
     const program = ['package.json', 'bin', 'dist', 'proto']
-    for (const name of program) rmSync(join(root, name), { recursive: true })
-    await exec('cp', ['-R', ...program, root], { cwd: release })
+    const libraries = [...packageEntries(release).keys()].filter((path) => path.startsWith('node_modules/'))
+    for (const name of [...program, 'node_modules']) rmSync(join(root, name), { recursive: true })
+    await exec('cp', ['-R', '--parents', ...program, ...libraries, root], { cwd: release })
   }
   for (const [name, script] of Object.entries(manifest.bin)) {
     chmodSync(join(root, script), 0o755)
