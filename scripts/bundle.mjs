@@ -82,6 +82,15 @@ const selfContained = {
   load: (id) => (id === '\0empty' ? 'module.exports = {}' : null),
 }
 
+/** `dledger-cli` starts no gRPC server, and the bundler cannot drop an unused part of a CommonJS library. */
+const withoutGrpcServer = {
+  name: 'without-grpc-server',
+  load: {
+    filter: { id: /@grpc[/\\]grpc-js[/\\]build[/\\]src[/\\]server\.js$/ },
+    handler: () => 'module.exports = {}',
+  },
+}
+
 // Only CommonJS can use the code cache.
 for (const name of ['dledger', 'dledger-cli']) {
   const entry = join(dir, `${name}.js`)
@@ -93,7 +102,7 @@ for (const name of ['dledger', 'dledger-cli']) {
         { name: 'helpers', test: HELPERS },
       ],
     },
-    plugins: [installedDirname, packageImports, constantImports],
+    plugins: [installedDirname, packageImports, constantImports, name === 'dledger-cli' && withoutGrpcServer],
     intro: 'const __load = module.importPackage ?? ((name) => import(name));',
   })
   // The package lacks the modules that the compiled entry point imports.

@@ -31,6 +31,12 @@ export type ServiceDefinition = Readonly<
   >
 >
 
+/**
+ * A field that is set is written even if it has its default, because the identity of a message is a hash of its bytes,
+ * and a retry must be recognized across an upgrade. Text that is not UTF-8 is decoded, because it is stored as it came.
+ */
+export const FEATURES = { field_presence: 'EXPLICIT', utf8_validation: 'NONE' }
+
 const root = new protobuf.Root()
 /** By full name. Rule: the types to which a created type refers are created too. */
 const created = new Map<string, protobuf.ReflectionObject | null>()
@@ -88,7 +94,7 @@ function expanded(short: ShortType): protobuf.AnyNestedObject {
     if (rest === 'optional') oneofs[`_${name}`] = { oneof: [name] }
   }
   const nested = Object.entries(short.nested ?? {}).map(([name, type]) => [name, expanded(type)] as const)
-  return { ...short, fields, oneofs, nested: Object.fromEntries(nested) }
+  return { ...short, options: { features: FEATURES }, fields, oneofs, nested: Object.fromEntries(nested) }
 }
 
 function textOf(typeName: string): string {

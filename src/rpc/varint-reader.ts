@@ -1,6 +1,6 @@
 /**
- * The reader of every decoded message. It accepts two things that the library's own refuses, because a message is stored
- * as it came: tags and lengths that the producer has padded, and text that is not UTF-8.
+ * The reader of every decoded message. The library's own refuses a tag or a length of more than five bytes. A producer
+ * may pad a varint to any length, and its message is stored as it came.
  */
 import protobuf from 'protobufjs/light.js'
 
@@ -11,10 +11,6 @@ export class VarintReader extends protobuf.BufferReader {
 
   override size(): number {
     return this.uint32()
-  }
-
-  override stringVerify(): string {
-    return this.string()
   }
 
   override uint32(): number {

@@ -4,13 +4,20 @@ import { join } from 'node:path'
 import protobuf from 'protobufjs'
 import { expect, test, vi } from 'vitest'
 import { PROTO_FOLDER } from '../../src/rpc/proto-files.ts'
-import { serviceNames, typeOf } from '../../src/rpc/proto-types.ts'
+import { FEATURES, serviceNames, typeOf } from '../../src/rpc/proto-types.ts'
 import { callsOf, codecOf } from '../../src/rpc/protos.ts'
 
-const parsed = new protobuf.Root()
-parsed.resolvePath = (_origin, target) => join(PROTO_FOLDER, target)
+const loaded = new protobuf.Root()
+loaded.resolvePath = (_origin, target) => join(PROTO_FOLDER, target)
 const files = readdirSync(PROTO_FOLDER, { recursive: true }).map(String)
-parsed.loadSync(files.filter((file) => file.endsWith('.proto'))).resolveAll()
+loaded.loadSync(files.filter((file) => file.endsWith('.proto')))
+const withFeatures = JSON.stringify(loaded, (key, value) => {
+  if (key !== 'nested') return value
+  const types = Object.entries(value as Record<string, protobuf.IType>)
+  const featured = (type: protobuf.IType) => ({ ...type, options: { ...type.options, features: FEATURES } })
+  return Object.fromEntries(types.map(([name, type]) => [name, type.fields ? featured(type) : type]))
+})
+const parsed = protobuf.Root.fromJSON(JSON.parse(withFeatures)).resolveAll()
 
 test.each(serviceNames())('%s has the same calls and the same codecs as in its file', async (name) => {
   // Each service starts without types, as in a new process.

@@ -28,6 +28,11 @@ describe('a decoded message', () => {
     expect(codec.decode(bytes.fill(0xff, bytes.length - 1)).bornHost).toBe('a\ufffd')
   })
 
+  test('was written with every field that is set, also at its default', () => {
+    const codec = codecOf<SystemProperties>('apache.rocketmq.v2.SystemProperties')
+    expect(codec.encode({ messageId: '', bornTimestamp: { nanos: 0 } }).toString('hex')).toBe('1a003a021000')
+  })
+
   test('keeps optional fields that hold their default', () => {
     const codec = codecOf<SystemProperties>('apache.rocketmq.v2.SystemProperties')
     expect(codec.decode(codec.encode({ tag: '', queueOffset: 0 }))).toMatchObject({ tag: '', queueOffset: 0 })

@@ -7,6 +7,7 @@ import io.opentelemetry.context.Context;
 import io.opentelemetry.context.propagation.TextMapGetter;
 import io.opentelemetry.context.propagation.TextMapPropagator;
 import io.opentelemetry.sdk.trace.SdkTracerProvider;
+import io.opentelemetry.sdk.trace.SpanProcessor;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -27,7 +28,8 @@ import org.apache.rocketmq.client.apis.producer.TransactionResolution;
 public final class Tutorial {
   static final ClientServiceProvider provider = ClientServiceProvider.loadService();
   static final ClientConfiguration configuration = configuration();
-  static final Tracer TRACER = SdkTracerProvider.builder().build().get("tutorial");
+  // Without a processor, the SDK creates no trace ids. This one exports nothing.
+  static final Tracer TRACER = SdkTracerProvider.builder().addSpanProcessor(SpanProcessor.composite()).build().get("tutorial");
   static final TextMapPropagator PROPAGATOR = W3CTraceContextPropagator.getInstance();
   static final TextMapGetter<MessageView> PROPERTIES = new TextMapGetter<>() {
     public Iterable<String> keys(MessageView message) {

@@ -112,14 +112,13 @@ test('a recursive message type is bounded in depth', () => {
   )
 })
 
-test('whatever the scan accepts of any request decodes, to bounded lists', () => {
+test('whatever the scan accepts of any request decodes, to bounded lists', async () => {
+  const samples = await fc.sample(fc.uint8Array({ maxLength: 8, max: 0x2f }), { numRuns: 100 })
+  const noise = samples.map((bytes) => ({ label: 'noise', bytes: Buffer.from(bytes) }))
   let accepted = 0
   for (const call of serviceNames().flatMap((name) => Object.values(callsOf(name)))) {
     const scan = new RequestScan(call.requestShape())
     const variants = variantsOf(Buffer.alloc(0), editsOf(call.requestShape()), new Prng(1))
-    const noise = fc
-      .sample(fc.uint8Array({ maxLength: 8, max: 0x2f }), 100)
-      .map((bytes) => ({ label: 'noise', bytes: Buffer.from(bytes) }))
     for (const { label, bytes } of [...variants, ...noise]) {
       if (violationOf(scan, bytes) !== undefined) continue
       accepted++

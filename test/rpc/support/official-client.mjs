@@ -1,6 +1,8 @@
 // Sends, receives and acknowledges with the official Node client. Usage: official-client.mjs host:port ssl|plain
 import { Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
+import { omitIpServerNames } from '../../../jepsen-like/clients/ip-server-name.ts'
 
+omitIpServerNames()
 const [endpoints, security] = process.argv.slice(2)
 const silent = { debug() {}, info() {}, warn() {}, error() {}, close() {} }
 const common = {

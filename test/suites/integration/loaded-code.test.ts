@@ -98,7 +98,7 @@ test('an idle member loads only what it needs', async () => {
   expect(unbundled()).toEqual([])
   expect(names('protos')).toEqual([])
   // One process signs both the CA and the certificate of a new member.
-  expect(names('children')).toEqual(['reflect.cjs', 'x509.cjs'])
+  expect(names('children')).toEqual(['x509.cjs'])
 })
 
 test('an idle name server loads only what it needs', async () => {

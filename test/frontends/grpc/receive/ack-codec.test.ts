@@ -33,9 +33,8 @@ test('a request has the names and the response that the protobuf library gives i
       }))
       const statuses = results.map((result) => result.status)
       const status = commonStatus(statuses)
-      // The bytes can differ, because the library omits an empty string.
-      expect(ackResponses.decode(ackResponse(outline, statuses, status))).toEqual(
-        ackResponses.decode(ackResponses.encode({ status, entries: results })),
+      expect(Buffer.from(ackResponse(outline, statuses, status)).toString('hex')).toBe(
+        ackResponses.encode({ status, entries: results }).toString('hex'),
       )
     }),
     { numRuns: 300 },
