@@ -97,8 +97,7 @@ class LogWriter {
   async close(): Promise<void> {
     const file = this.#file
     this.#file = undefined
-    await file?.sync()
-    await file?.close()
+    await file?.sync().finally(() => file.close())
   }
 }
 
@@ -129,11 +128,9 @@ async function finishLog(folder: NewFolder, manifest: BackupManifest): Promise<v
   await disk.syncFolder(LOG_FOLDER)
   await checkLog(disk, shape, base, manifest)
   const mark = await SyncedMark.create(disk, clock, new FailStop('the log'), shape.segmentBytes)
-  await mark.set(logPosition(manifest.end))
-  await mark.close()
+  await mark.set(logPosition(manifest.end)).finally(() => mark.close())
   const meta = await MetaStore.open(disk, { create: true }, logger)
-  await meta.save({ term: term(tailOf(manifest).lastTerm), votedFor: 0 })
-  await meta.close()
+  await meta.save({ term: term(tailOf(manifest).lastTerm), votedFor: 0 }).finally(() => meta.close())
 }
 
 async function checkLog(disk: Disk, shape: LogShape, base: LogBase, manifest: BackupManifest): Promise<void> {

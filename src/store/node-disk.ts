@@ -133,6 +133,18 @@ export class NodeDisk implements FolderDisk {
   }
 }
 
+/** Closes a file that was dropped while open. Node would end the process when it collects the handle. */
+const droppedFiles = new FinalizationRegistry<() => Promise<void>>(
+  (close) => void close().catch(() => undefined),
+)
+
+function closerOf(handle: FileHandle, direct: DirectWriter | null): () => Promise<void> {
+  return async () => {
+    await direct?.leave(handle)
+    await handle.close()
+  }
+}
+
 class NodeFile implements DiskFile {
   readonly #handle: FileHandle
   readonly #reads: Semaphore
@@ -147,6 +159,7 @@ class NodeFile implements DiskFile {
     this.#reads = reads
     this.#syncsWrites = syncsWrites
     this.#direct = direct
+    droppedFiles.register(this, closerOf(handle, direct), this)
   }
 
   async read(into: Uint8Array, position: number): Promise<number> {
@@ -179,9 +192,9 @@ class NodeFile implements DiskFile {
     return (await this.#handle.stat()).size
   }
 
-  async close(): Promise<void> {
-    await this.#direct?.leave(this.#handle)
-    await this.#handle.close()
+  close(): Promise<void> {
+    droppedFiles.unregister(this)
+    return closerOf(this.#handle, this.#direct)()
   }
 
   async discard(): Promise<void> {

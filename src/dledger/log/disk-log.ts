@@ -95,8 +95,11 @@ export class DiskLog {
   }
 
   async close(): Promise<void> {
-    await this.#mark.close()
-    await this.files.close()
+    try {
+      await this.#mark.close()
+    } finally {
+      await this.files.close()
+    }
   }
 
   async #writeGroup(group: readonly Uint8Array[], start: number, end: number): Promise<void> {

@@ -6,7 +6,7 @@
  * The first failed write or sync poisons the store: every later call fails with STORAGE_FAILED. Nothing is retried,
  * because the page cache no longer reflects the disk.
  */
-import { assert } from '../../base/assert.ts'
+import { assert, rethrowInvariant } from '../../base/assert.ts'
 import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import { type LogIndex, logIndex, type LogPosition, logPosition, type Term, term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -100,11 +100,13 @@ export class LogStore {
   static async open(disk: Disk, options: LogStoreOptions, logger: Logger): Promise<LogStore> {
     const shape = shapeOf(options)
     const failStop = new FailStop('the log', options.onFailure)
+    const opened: { close(): Promise<void> }[] = []
     try {
       if (options.create) await refuseExisting(disk)
       const mark = options.create
         ? await SyncedMark.create(disk, options.clock, failStop, shape.segmentBytes)
         : await SyncedMark.open(disk, options.clock, failStop)
+      opened.push(mark)
       checkSegmentBytes(mark.segmentBytes, shape.segmentBytes)
       const base = await readLogBase(disk)
       checkReach(base, options.committedIndex)
@@ -129,14 +131,16 @@ export class LogStore {
         repair,
       }
       const { files, index, repaired } = await recoverLog(recovery)
+      opened.push(files)
       await mark.set(index.end)
       const { lastIndex, end } = index
       logger.info({ lastIndex, end, segments: files.count, repaired, doubt: doubt.term }, 'log recovered')
       const diskLog = new DiskLog(files, mark, end, shape)
       return new LogStore({ disk, index, files, diskLog, shape, failStop, doubt, repaired }, options, logger)
     } catch (error) {
-      if (error instanceof BrokerError) throw error
-      throw failStop.fail('opening it', error)
+      const failure = error instanceof BrokerError ? error : failStop.fail('opening it', error)
+      for (const part of opened) await part.close().catch(rethrowInvariant)
+      throw failure
     }
   }
 

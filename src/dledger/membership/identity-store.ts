@@ -265,10 +265,13 @@ async function replaceFile(disk: Disk, identity: Identity): Promise<void> {
     const path = `${IDENTITY_PATH}.new`
     const file = await disk.open(path, { create: true })
     const bytes = utf8(`${JSON.stringify(identity, undefined, 2)}\n`)
-    await file.write([bytes], 0)
-    await file.truncate(bytes.byteLength)
-    await file.sync()
-    await file.close()
+    try {
+      await file.write([bytes], 0)
+      await file.truncate(bytes.byteLength)
+      await file.sync()
+    } finally {
+      await file.close()
+    }
     await disk.rename(path, IDENTITY_PATH)
     await disk.syncFolder('.')
   } catch (cause) {

@@ -67,7 +67,12 @@ export class IncomingSnapshot {
     const side = new SideFiles(options.disk)
     const head = await readHead(side)
     const snapshot = new IncomingSnapshot(options, side, await RowsFile.open(side), head)
-    if (head === null) await snapshot.#rows.clear()
+    try {
+      if (head === null) await snapshot.#rows.clear()
+    } catch (error) {
+      await snapshot.close()
+      throw error
+    }
     return snapshot
   }
 

@@ -27,8 +27,13 @@ export class RowsFile {
   /** Opens or creates the file, and truncates a torn tail. */
   static async open(side: Disk): Promise<RowsFile> {
     const file = new RowsFile(await side.open(ROWS_PATH, { create: true }))
-    for await (const { page, end } of pagesOf(file.#file)) file.#take(page, end)
-    await file.#file.truncate(file.#end)
+    try {
+      for await (const { page, end } of pagesOf(file.#file)) file.#take(page, end)
+      await file.#file.truncate(file.#end)
+    } catch (error) {
+      await file.close()
+      throw error
+    }
     return file
   }
 

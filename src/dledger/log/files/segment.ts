@@ -83,18 +83,23 @@ export class SegmentFiles {
    */
   static async open(disk: Disk, shape: LogShape, start = 0): Promise<SegmentFiles> {
     const files = new SegmentFiles(disk, shape, start)
-    for (const name of await disk.list(LOG_FOLDER)) {
-      const indexed = INDEX_NAME.exec(name)?.[1]
-      if (indexed !== undefined && Number(indexed) < start) await disk.remove(`${LOG_FOLDER}/${name}`)
-      const begin = segmentStartOf(name)
-      if (begin === undefined || begin % shape.segmentBytes !== 0) continue
-      if (begin < start) {
-        await files.#remove(begin)
-        continue
+    try {
+      for (const name of await disk.list(LOG_FOLDER)) {
+        const indexed = INDEX_NAME.exec(name)?.[1]
+        if (indexed !== undefined && Number(indexed) < start) await disk.remove(`${LOG_FOLDER}/${name}`)
+        const begin = segmentStartOf(name)
+        if (begin === undefined || begin % shape.segmentBytes !== 0) continue
+        if (begin < start) {
+          await files.#remove(begin)
+          continue
+        }
+        const at = begin / shape.segmentBytes - files.#first
+        while (files.#files.length < at) files.#files.push(undefined)
+        files.#files[at] = await disk.open(segmentPath(begin), { create: false, isDurable: true })
       }
-      const at = begin / shape.segmentBytes - files.#first
-      while (files.#files.length < at) files.#files.push(undefined)
-      files.#files[at] = await disk.open(segmentPath(begin), { create: false, isDurable: true })
+    } catch (error) {
+      await files.close()
+      throw error
     }
     return files
   }

@@ -73,15 +73,20 @@ export class SyncedMark {
     segmentBytes: number,
   ): Promise<SyncedMark> {
     const file = await disk.open(SYNCED_MARK_PATH, { create: true })
-    for (const number of [0, 1] as const) {
-      await writeSlot(file, SYNCED_MARK_MAGIC, number, {
-        sequence: number + 1,
-        first: 0,
-        second: segmentBytes,
-      })
-      await file.sync()
+    try {
+      for (const number of [0, 1] as const) {
+        await writeSlot(file, SYNCED_MARK_MAGIC, number, {
+          sequence: number + 1,
+          first: 0,
+          second: segmentBytes,
+        })
+        await file.sync()
+      }
+      await disk.syncFolder(LOG_FOLDER)
+    } catch (error) {
+      await file.close()
+      throw error
     }
-    await disk.syncFolder(LOG_FOLDER)
     return new SyncedMark(file, clock, failStop, { sequence: 2, first: 0, second: segmentBytes, number: 1 })
   }
 
@@ -95,12 +100,15 @@ export class SyncedMark {
       )
     }
     const file = await disk.open(SYNCED_MARK_PATH, { create: false })
-    const found = await readSlots(file, SYNCED_MARK_MAGIC)
-    if (found === undefined) {
+    try {
+      const found = await readSlots(file, SYNCED_MARK_MAGIC)
+      if (found === undefined)
+        throw new BrokerError('DATA_DAMAGED', `Both slots of the file ${SYNCED_MARK_PATH} are damaged.`)
+      return new SyncedMark(file, clock, failStop, { ...found.newest, number: found.number })
+    } catch (error) {
       await file.close()
-      throw new BrokerError('DATA_DAMAGED', `Both slots of the file ${SYNCED_MARK_PATH} are damaged.`)
+      throw error
     }
-    return new SyncedMark(file, clock, failStop, { ...found.newest, number: found.number })
   }
 
   get position(): LogPosition {
@@ -131,11 +139,14 @@ export class SyncedMark {
     this.#closed = true
     this.#disarm()
     while (this.#inProgress !== undefined) await this.#inProgress
-    if (!this.#failStop.failed && this.#durable !== this.#position) {
-      await this.#write()
-      await this.#sync()
+    try {
+      if (!this.#failStop.failed && this.#durable !== this.#position) {
+        await this.#write()
+        await this.#sync()
+      }
+    } finally {
+      await this.#file.close()
     }
-    await this.#file.close()
   }
 
   #arm(): void {
