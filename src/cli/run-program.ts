@@ -30,7 +30,7 @@ export async function runProgram(program: Command, loadAll: () => Promise<Comman
       .configureOutput({
         writeOut: (text) => writeText(process.stdout, localizeExamples(text)),
         writeErr: (text) => writeText(process.stderr, withoutSecrets(localizeExamples(text))),
-        outputError: (text, write) => write(withOptionHint(command, text)),
+        outputError: (text, write) => write(withOptionHint(command, withoutArguments(text))),
       })
       .showHelpAfterError(`(${helpHint(command)})`)
       .helpOption('-h, --help', 'show this help')
@@ -82,4 +82,9 @@ function helpHint(command: Command): string {
   const names: string[] = []
   for (let at: Command | null = command; at !== null; at = at.parent) names.unshift(at.name())
   return `see ${names.join(' ')} --help`
+}
+
+/** Commander lists the arguments if there are too many, and a misplaced one may be a secret. */
+function withoutArguments(error: string): string {
+  return error.replace(/^(error: too many arguments.*? but got \d+): .*/s, '$1.\n')
 }

@@ -28,6 +28,7 @@ describe('wrong usage ends with 64 and says what to give', () => {
       /^error: "nonsense" is not a valid address/,
     ],
     ['a time that is none', ['status', '--watch', 'abc'], /give seconds from 0\.1 to 3600/],
+    ['an extra argument, which may be a secret', ['user', 'create', 'ann', 'hunter2'], /but got 2\.$/m],
     ['an unknown command', ['stats'], /unknown command/],
     ['swapped words', ['create', 'topic', 'a b'], /^ {2}dledger-cli topic create 'a b'$/m],
     [
