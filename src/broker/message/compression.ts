@@ -105,6 +105,7 @@ function lz4BoundBytes(frame: Buffer): number {
   return at + 4 + (flags & 0x04 ? 4 : 0) === frame.length ? bound : Number.POSITIVE_INFINITY
 }
 
+/** The library refuses a window above 128 MiB, which no compression level chooses. */
 async function decodeZstd(body: Uint8Array, bytesMax: number): Promise<Uint8Array> {
   return zstdDecompressSync(body, { maxOutputLength: bytesMax, rejectGarbageAfterEnd: true })
 }

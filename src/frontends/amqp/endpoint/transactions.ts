@@ -99,8 +99,8 @@ export class Transaction {
       return this.#tooLarge(`a transaction has at most ${TRANSACTION_SENDS_MAX} sends`)
     if (this.#messageBytes + bytes.length > TRANSACTION_BYTES_MAX)
       return this.#tooLarge(`a transaction sends at most ${TRANSACTION_BYTES_MAX} bytes`)
-    // The bytes are copied, because a view would keep the whole input buffer alive.
-    const message = { address, bytes: Buffer.from(bytes) }
+    // The bytes are copied, because a view would keep the whole input buffer alive. The copy avoids Node's pool, for the same reason.
+    const message = { address, bytes: Buffer.from(new Uint8Array(bytes).buffer) }
     if (!this.#host.buffers.reserveInput(bytesOfMessage(message))) return NO_MEMORY
     this.#reservedBytes += bytesOfMessage(message)
     this.#messageBytes += bytes.length

@@ -82,11 +82,16 @@ describe('at the leader', () => {
 })
 
 test.each([
-  ['queryRoute', [Code.ILLEGAL_TOPIC]],
-  ['ackMessage', [Code.ILLEGAL_TOPIC]],
-  ['changeInvisible', [Code.ILLEGAL_TOPIC]],
-  ['sendMessage', [Code.MESSAGE_CORRUPTED]],
-  ['receiveMessage', [Code.ILLEGAL_TOPIC, 'deliveryTimestamp']],
-] as const)('a refusal of %s has the form of the call', async (method, items) => {
-  expect(outline(await run(world(), method, new Uint8Array(0)))).toEqual(items)
+  ['queryRoute', Code.ILLEGAL_TOPIC],
+  ['ackMessage', Code.ILLEGAL_TOPIC],
+  ['changeInvisible', Code.ILLEGAL_TOPIC],
+  ['sendMessage', Code.MESSAGE_CORRUPTED],
+] as const)('a refusal of %s is one response', async (method, code) => {
+  const replies = await run(world(), method, new Uint8Array(0))
+  expect(replies.map((reply) => statuses.decode(reply).status.code)).toEqual([code])
+})
+
+test('a refusal of receiveMessage is a stream', async () => {
+  const items = await run(world(), 'receiveMessage', new Uint8Array(0))
+  expect(outline(items)).toEqual([Code.ILLEGAL_TOPIC, 'deliveryTimestamp'])
 })
