@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import protobuf from 'protobufjs'
+import protobuf from 'protobufjs8'
 
 const PROTO_FOLDER = fileURLToPath(new URL('../proto', import.meta.url))
 

@@ -8,7 +8,7 @@
  */
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import protobuf from 'protobufjs'
+import protobuf from 'protobufjs8'
 
 const PROTO_FOLDER = fileURLToPath(new URL('../proto', import.meta.url))
 

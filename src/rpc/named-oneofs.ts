@@ -1,5 +1,5 @@
 /** Adds to a decoded message which field of each oneof is set. */
-import protobuf from 'protobufjs/light.js'
+import protobuf from 'protobufjs8/light.js'
 
 /**
  * Makes decoding store the name of the set field under the name of each declared oneof. The library's option `oneofs`

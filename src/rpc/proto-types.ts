@@ -2,7 +2,7 @@
  * Creates the protobufjs type of a message at its first use. The definitions are part of the code, because parsing the
  * .proto files and creating all their types would take a fifth of a start.
  */
-import protobuf from 'protobufjs/light.js'
+import protobuf from 'protobufjs8/light.js'
 import { broken } from '../base/assert.ts'
 import { SERVICE_DEFINITIONS, TYPE_DEFINITIONS } from './generated/definitions.ts'
 import { nameOneofs } from './named-oneofs.ts'

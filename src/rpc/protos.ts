@@ -6,7 +6,7 @@
  * are empty; absent `optional` scalars and oneof members are omitted. A 64-bit value beyond 2^53 - 1 decodes to an
  * unsafe integer. A server scans each request before decoding it (`checks/`).
  */
-import protobuf from 'protobufjs/light.js'
+import protobuf from 'protobufjs8/light.js'
 import { bufferOf } from '../base/bytes.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Draft } from './draft.ts'

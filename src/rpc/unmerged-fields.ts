@@ -1,5 +1,5 @@
 /** Makes the last value of a message field replace the earlier ones. */
-import protobuf from 'protobufjs/light.js'
+import protobuf from 'protobufjs8/light.js'
 
 /** The generated decoder. Its fifth parameter is the earlier value of the field, into which it would merge. */
 type Decode = (reader: unknown, length: unknown, endTag: unknown, depth: unknown) => protobuf.ReflectedMessage

@@ -2,7 +2,7 @@
  * The reader of every decoded message. The library's own refuses a tag or a length of more than five bytes. A producer
  * may pad a varint to any length, and its message is stored as it came.
  */
-import protobuf from 'protobufjs/light.js'
+import protobuf from 'protobufjs8/light.js'
 
 export class VarintReader extends protobuf.BufferReader {
   override tag(): number {

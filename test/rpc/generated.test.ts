@@ -1,6 +1,6 @@
 /** The generated types and constants describe what `protos.ts` decodes. */
 import { join } from 'node:path'
-import protobuf from 'protobufjs'
+import protobuf from 'protobufjs8'
 import { expect, test } from 'vitest'
 import type { Message, OffsetOption, Subscription } from '../../src/rpc/generated/apache-definition.ts'
 import * as apacheEnums from '../../src/rpc/generated/apache-enums.ts'

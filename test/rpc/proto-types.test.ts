@@ -1,7 +1,7 @@
 /** The types that are created from the generated definitions are those of the .proto files. */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import protobuf from 'protobufjs'
+import protobuf from 'protobufjs8'
 import { expect, test, vi } from 'vitest'
 import { PROTO_FOLDER } from '../../src/rpc/proto-files.ts'
 import { FEATURES, serviceNames, typeOf } from '../../src/rpc/proto-types.ts'

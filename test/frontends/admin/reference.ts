@@ -1,7 +1,7 @@
 /** Renders the `dledger.v1` tables of the manual from the declarations of the methods and from their .proto files. */
 import { readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import protobuf from 'protobufjs'
+import protobuf from 'protobufjs8'
 import type { Permission } from '../../../src/auth/permission.ts'
 import { encodeTransactionId } from '../../../src/broker/machine/index.ts'
 import type { TransactionId } from '../../../src/broker/machine/transaction/transaction-id.ts'

@@ -4,7 +4,7 @@
  */
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import protobuf from 'protobufjs'
+import protobuf from 'protobufjs8'
 import { describe, expect, test } from 'vitest'
 import { PROTO_FOLDER } from '../../../src/rpc/proto-files.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { METHOD_LAYOUTS } from '../../../../src/frontends/grpc/namespace/layouts.ts'
 import type { NameLayout } from '../../../../src/messaging/namespace/name-rewriter.ts'
 import { PROTO_FOLDER } from '../../../../src/rpc/proto-files.ts'
-import protobuf from 'protobufjs'
+import protobuf from 'protobufjs8'
 
 const root = new protobuf.Root()
 root.resolvePath = (_origin, target) => join(PROTO_FOLDER, target)
