@@ -1,9 +1,10 @@
 /** Apache RocketMQ's jars, and the Java programs of benchmarks and chaos runs that are compiled against them. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { closeSync, existsSync, mkdirSync, openSync, readdirSync, renameSync } from 'node:fs'
+import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
+import { crc32 } from 'node:zlib'
 import { projectFolder, track } from './processes.ts'
 
 /** Options for a JVM under light load, which should use little CPU time and memory. */
@@ -22,9 +23,9 @@ export async function apacheJars(given: string): Promise<string> {
   return mavenJars(join(projectFolder(), 'harness', 'pom.xml'), 'lib')
 }
 
-/** Returns the directory `name` in `.apache`, which Maven fills on first use with the dependencies of `pom`. */
+/** Returns a directory in `.apache`, which Maven fills with the dependencies of `pom` on first use and after a change. */
 export async function mavenJars(pom: string, name: string): Promise<string> {
-  const directory = join(projectFolder(), '.apache', name)
+  const directory = join(projectFolder(), '.apache', `${name}-${crc32(readFileSync(pom)).toString(16)}`)
   if (existsSync(directory)) return directory
   console.log(`fetching the jars of ${pom} with Maven into ${directory}`)
   const partial = `${directory}-${process.pid}`
