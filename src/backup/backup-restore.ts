@@ -97,7 +97,11 @@ class LogWriter {
   async close(): Promise<void> {
     const file = this.#file
     this.#file = undefined
-    await file?.sync().finally(() => file.close())
+    try {
+      await file?.sync()
+    } finally {
+      await file?.close()
+    }
   }
 }
 
