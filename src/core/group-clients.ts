@@ -20,8 +20,6 @@ import { lookUpMethod } from './member-look-ups.ts'
 const CALL_MS_MAX = 14_000
 /** A group that is known to be down is still tried, because it may just have returned. */
 const UNAVAILABLE_CALL_MS_MAX = 1_500
-/** The part of the remaining time that an exchange may wait for a hung group. The change itself needs the rest. */
-const PULL_SHARE = 1 / 3
 
 export interface GroupClientsOptions {
   readonly links: AdminLinks
@@ -41,14 +39,12 @@ export function groupClients(options: GroupClientsOptions): GroupClients {
     isAvailable: (group) => group === ownGroup || options.links.isAvailable(group),
     on: (group) => groupClient(options, group, (...call) => options.links.callMethod(...call)),
     asMember: (group) => groupClient(options, group, lookUpMethod(options.links)),
-    exchangeSubscriptions: (group, request) => {
-      const { links, signal, remainingMs = () => Infinity } = options
-      const call = (own: Signal): Promise<readonly string[]> =>
-        links.calls.toLeader(EXCHANGE_CALL, request, { group, signal: own })
-      // Without a pull it only completes a deletion in a group that has just answered, so it may use the reserve for the reply.
-      if (request.from.length === 0) return call(signal)
-      return callWithin({ ...options, remainingMs: () => remainingMs() * PULL_SHARE }, group, call)
-    },
+    exchangeSubscriptions: (group, request) =>
+      callWithin(options, group, (signal) =>
+        options.links.calls.toLeader(EXCHANGE_CALL, request, { group, signal }),
+      ),
+    within: (share) =>
+      groupClients({ ...options, remainingMs: () => (options.remainingMs?.() ?? Infinity) * share }),
   }
 }
 

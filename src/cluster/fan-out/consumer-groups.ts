@@ -43,7 +43,7 @@ import {
   type Results,
   selectGroups,
 } from './fan-out.ts'
-import type { GroupClient, GroupClients } from './group-client.ts'
+import { type GroupClient, type GroupClients, PREPARATION_SHARE } from './group-client.ts'
 import { deleteAndSpread } from './subscription-exchange.ts'
 import {
   type Copies,
@@ -135,7 +135,7 @@ export async function deleteGroup(
   request: DeleteGroupRequest,
 ): Promise<DeleteGroupResponse> {
   const { name } = request
-  const workers = await workersOf(cluster, name, request.brokerGroups)
+  const workers = await workersOf(cluster.within(PREPARATION_SHARE), name, request.brokerGroups)
   const { parts } = completed(
     await deleteAndSpread(
       cluster,

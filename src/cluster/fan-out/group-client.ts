@@ -48,4 +48,13 @@ export interface GroupClients {
   asMember(group: string): GroupClient
   /** `SubscriptionSync.exchange` in a broker group, with this member's authority. */
   exchangeSubscriptions(group: string, request: Exchange): Promise<readonly string[]>
+  /** The same clients, whose calls each take at most this share of the remaining time. */
+  within(share: number): GroupClients
 }
+
+/**
+ * A hung broker group takes all the time that a call has. These shares leave time for the later steps of a command in the
+ * other groups: one for a step that prepares the change, and one for a change that another step follows.
+ */
+export const PREPARATION_SHARE = 1 / 3
+export const CHANGE_SHARE = 4 / 5

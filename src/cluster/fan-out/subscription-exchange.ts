@@ -11,7 +11,7 @@ import {
   type Scoped,
   selectGroups,
 } from './fan-out.ts'
-import type { GroupClient, GroupClients } from './group-client.ts'
+import { CHANGE_SHARE, type GroupClient, type GroupClients } from './group-client.ts'
 
 /**
  * Returns the groups that will learn of the subscription by themselves. A group that fails is left to its next round.
@@ -42,7 +42,7 @@ export async function deleteAndSpread<Value>(
   absence: Absence,
 ): Promise<SpreadDeletion<Value>> {
   const groups = selectGroups(cluster, brokerGroups)
-  const results = await gather(groups, (group) => remove(cluster.on(group)), absence)
+  const results = await gather(groups, (group) => remove(cluster.within(CHANGE_SHARE).on(group)), absence)
   const { parts, absent, failed } = results
   // A group that has refused the caller must not be overruled by the others.
   if (brokerGroups.length > 0 || !failed.every(isUnavailable)) return { ...results, completesItself: false }

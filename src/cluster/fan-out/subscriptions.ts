@@ -23,7 +23,7 @@ import {
   readGroups,
   selectGroups,
 } from './fan-out.ts'
-import type { GroupClients } from './group-client.ts'
+import { CHANGE_SHARE, type GroupClients, PREPARATION_SHARE } from './group-client.ts'
 import { type Copies, copiesBy, minOf, sumOf } from './merge.ts'
 import { deleteAndSpread, exchangeSubscriptions } from './subscription-exchange.ts'
 
@@ -34,10 +34,11 @@ export async function createSubscription(
   cluster: GroupClients,
   request: CreateSubscriptionRequest,
 ): Promise<CreateSubscriptionResponse> {
-  await exchangeSubscriptions(cluster, request)
+  await exchangeSubscriptions(cluster.within(PREPARATION_SHARE), request)
+  const changing = cluster.within(CHANGE_SHARE)
   const results = await gather(
     selectGroups(cluster, request.brokerGroups),
-    (group) => cluster.on(group).admin('CreateSubscription', { ...request, brokerGroups: [] }),
+    (group) => changing.on(group).admin('CreateSubscription', { ...request, brokerGroups: [] }),
     ['TOPIC_NOT_FOUND'],
   )
   const canCopy = results.parts.length > 0 && results.failed.every(isUnavailable)
@@ -106,10 +107,11 @@ export async function updateSubscription(
   cluster: GroupClients,
   request: UpdateSubscriptionRequest,
 ): Promise<SubscriptionDescription> {
-  await exchangeSubscriptions(cluster, request)
+  await exchangeSubscriptions(cluster.within(PREPARATION_SHARE), request)
+  const changing = cluster.within(CHANGE_SHARE)
   const results = await gather(
     selectGroups(cluster, []),
-    (group) => cluster.on(group).admin('UpdateSubscription', request).catch(adviseUpgrade),
+    (group) => changing.on(group).admin('UpdateSubscription', request).catch(adviseUpgrade),
     ABSENT,
   )
   const learners = await exchangeSubscriptions(cluster, request, results.failed)

@@ -556,7 +556,8 @@ test.each([createSubscription, updateSubscription])(
     const { cluster } = world({ CreateSubscription: answer, UpdateSubscription: answer }, {})
     const sources = []
     const exchangeSubscriptions = async (_group, { from }) => (sources.push(from.join()), ['b'])
-    await command({ ...cluster, exchangeSubscriptions }, asked('CreateSubscription', names))
+    const recording = { ...cluster, exchangeSubscriptions, within: () => recording }
+    await command(recording, asked('CreateSubscription', names))
     expect(sources).toEqual(['a,b', 'a,b', 'a'])
   },
 )

@@ -45,6 +45,7 @@ export async function start({ names = 'ab', holders = names, optionsOfA = {}, op
       on: (name) => ({ admin: () => reach(name, remove) }),
       exchangeSubscriptions: (name, request) =>
         reach(name, ({ broker }) => broker.subscriptionSync.exchange(request)),
+      within: () => cluster,
     }
     return world.finish(fanOut.deleteSubscription(cluster, { group, topic: 't', brokerGroups }))
   }
