@@ -22,6 +22,8 @@ const starting = createVitest(
     config: false,
     watch: false,
     cache: false,
+    // This cache is keyed by the file on disk, so it would keep a mutant for later runs.
+    fsModuleCache: false,
     setupFiles: ['test/support/property-seed.ts'],
     testTimeout: TEST_MS_MAX,
     hookTimeout: TEST_MS_MAX,

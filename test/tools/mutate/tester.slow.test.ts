@@ -42,3 +42,16 @@ test('one process traces tests, fails them under a mutant, and is replaced after
     tests: [{}],
   })
 })
+
+test('a run does not get the texts of an earlier run from a cache', async () => {
+  const failedTestOf = async (text) => {
+    const tester = await Tester.start(new Map([[resolve(TESTS), text]]))
+    onTestFinished(() => tester.close())
+    const { failure } = await tester.run({ file: TESTS, tests: null, mutant: null }, 60_000)
+    return failure?.name
+  }
+  for (const name of ['first', 'second'])
+    expect(await failedTestOf(`import { test } from 'vitest'\ntest('${name}', () => JSON.parse(''))`)).toBe(
+      name,
+    )
+})

@@ -63,6 +63,8 @@ export class Tester {
         config: false,
         watch: false,
         cache: false,
+        // This cache is keyed by the file on disk, so it would keep a mutant for later runs.
+        fsModuleCache: false,
         env: { MUTATE_SOCKET: path },
         setupFiles: ['test/support/property-seed.ts', 'test/support/byte-equality.ts'],
         testTimeout: 0,
