@@ -10,71 +10,35 @@ export const REFERENCE_PATH = 'docs/reference/cli.md'
 /** An option that this many commands share is described once. */
 const COMMON_COMMANDS_MIN = 10
 
-/** Options that several commands take together. A row names the set instead of its options. */
-const OPTION_SETS: Readonly<Record<string, readonly string[]>> = {
-  backup: ['--s3-config', '--backup-key-file', '--broker-group', '--backup', '--time'],
-  load: [
-    '--size',
-    '--rate',
-    '--duration',
-    '--batch',
-    '--inflight',
-    '--connections',
-    '--max-bytes',
-    '--queues',
-    '--namespace',
-    '--topic',
-  ],
-}
-
 const help = new Help()
 const cli = await cliProgram()
 const server = await serverProgram()
 
 /** The page with current tables between its `generated` markers. Throws when a marker is missing. */
 export function withCurrentTables(page: string): string {
-  const common = commonOptions(cli)
   return withGenerated(page, {
-    dledger: commandTable(server, new Set()),
-    'common options': [...common].map((text) => `- ${text}`).join('\n'),
-    'option sets': Object.entries(OPTION_SETS)
-      .map(([name, flags]) => `- *${name} options*: ${flags.map((flag) => `\`${flag}\``).join(' ')}`)
-      .join('\n'),
-    'dledger-cli': commandTable(cli, common),
+    dledger: commandTable(server),
+    'common options': [...commonOptions(cli)].map((text) => `- ${text}`).join('\n'),
+    'dledger-cli': commandTable(cli),
   })
 }
 
 function commonOptions(program: Command): Set<string> {
-  // A script must see in each row whether the command takes `--yes`.
+  // The section on confirmations explains `--yes`.
   const all = leaves(program)
     .flatMap(optionTexts)
     .filter((text) => !text.startsWith('`--yes`'))
   return new Set(all.filter((text) => all.filter((other) => other === text).length >= COMMON_COMMANDS_MIN))
 }
 
-/** Options are only named, because `--help` describes them. */
-function commandTable(program: Command, common: ReadonlySet<string>): string {
-  const isCommon = (option: Option): boolean =>
-    common.has(optionText(option)) || (program === cli && option.long === '--json')
-  const rows = leaves(program).map((command) => {
-    const usage = [...pathOf(command), command.usage().replace('[options]', '').trim()].join(' ').trim()
-    const options = command.options.filter((option) => !option.hidden && !isCommon(option))
-    return [`\`${usage}\``, [prose(command.description()), flagsText(options)].filter(Boolean).join('<br>')]
+/** Subcommands are only named, because `--help` describes them with their options. */
+function commandTable(program: Command): string {
+  const rows = program.commands.map((command) => {
+    const subcommands = command.commands.length === 0 ? [] : leaves(command)
+    const names = subcommands.map((one) => `\`${pathOf(one).slice(1).join(' ')}\``).join(', ')
+    return [`\`${command.name()}\``, [prose(command.description()), names].filter(Boolean).join(':<br>')]
   })
-  return table(['Command', 'Purpose and options'], rows)
-}
-
-function flagsText(options: readonly Option[]): string {
-  const has = (flag: string): boolean => options.some(({ long, mandatory }) => long === flag && !mandatory)
-  const isSwitch = (flag: string): boolean => options.some((one) => one.long === flag && one.isBoolean())
-  const sets = Object.entries(OPTION_SETS).filter(([, flags]) => flags.every(has))
-  const flags = options.flatMap(({ long = '', mandatory, negate }) => {
-    if (sets.some(([, members]) => members.includes(long))) return []
-    if (negate && isSwitch(long.replace('--no-', '--'))) return []
-    const flag = isSwitch(long) && has(long.replace('--', '--no-')) ? long.replace('--', '--[no-]') : long
-    return mandatory ? `**\`${flag}\`**` : `\`${flag}\``
-  })
-  return [...flags, ...sets.map(([name]) => `*${name} options*`)].join(' ')
+  return table(['Command', 'Purpose and subcommands'], rows)
 }
 
 function leaves(program: Command): Command[] {
