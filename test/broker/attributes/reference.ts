@@ -19,11 +19,9 @@ export const PROTOCOLS = [
 
 /** Why an attribute has no effect on a protocol. */
 const REASONS = {
-  noGroup: 'The consumer has no consumer group.',
   ownOffsets: 'The client chooses its queues and offsets, so it decides this itself.',
   classicOnly: 'The attribute exists only for classic consumers that pull.',
   remoting: 'The attribute exists only for classic consumers.',
-  toolsOnly: "The attribute is only stored, and reported to RocketMQ's tools.",
   noLite: 'An MQTT name that begins with a LITE topic is stored in the topic `MQTT`.',
   ownDelay: 'The client sets the delay of each retry, and its protocol cannot send it that of the group.',
   amqpOnly: 'Messages that this protocol sends have the default JMS priority.',
@@ -34,7 +32,10 @@ const REASONS = {
     'MQTT subscribers read by name and not from a topic. Their backlog has the retention of the log, and only [access control](permissions.md#mqtt) stops their deliveries.',
 }
 
-export type Cell = 'applies' | 'refused' | keyof typeof REASONS
+/** `noGroup`: the consumer has no consumer group. `toolsOnly`: the attribute is only stored, and reported to RocketMQ's tools. */
+const STATED_IN_PROSE = ['applies', 'noGroup', 'toolsOnly'] as const
+
+export type Cell = 'refused' | keyof typeof REASONS | (typeof STATED_IN_PROSE)[number]
 
 /** A row's name is an attribute's key, optionally with a value. Its cells are in the order of `PROTOCOLS`. */
 export const TOPIC_ROWS = rowsOf(`
@@ -87,12 +88,7 @@ export const ATTRIBUTES: Readonly<Record<string, Partial<Attribute>>> = {
 
 /** The page with current tables between its `generated` markers. */
 export function withCurrentTables(page: string): string {
-  const reasons = Object.values(REASONS).map((text, at) => `${at + 1}. ${text}`)
-  return withGenerated(page, {
-    topics: tableOf(TOPIC_ROWS),
-    groups: tableOf(GROUP_ROWS),
-    reasons: reasons.join('\n'),
-  })
+  return withGenerated(page, { topics: tableOf(TOPIC_ROWS), groups: tableOf(GROUP_ROWS) })
 }
 
 function rowsOf(text: string): [string, Cell[]][] {
@@ -103,17 +99,29 @@ function rowsOf(text: string): [string, Cell[]][] {
   return lines.map(([name, ...cells]) => [name, cells as Cell[]])
 }
 
+/** One row for all attributes that have the same exception for the same consumers. */
 function tableOf(rows: readonly [string, Cell[]][]): string {
-  const lines = rows.map(([name, cells]) => {
-    const [key, ...value] = name.split('=')
-    const label = [ATTRIBUTES[key].flag?.split(' ')[0] ?? ATTRIBUTES[key].label?.en, ...value].join(' ')
-    return [`\`${label}\``, ...cells.map(cellText)]
-  })
-  return table(['Attribute', ...PROTOCOLS], lines)
+  const exceptions = rows.flatMap(([name, cells]) =>
+    [...new Set(cells)]
+      .filter((cell) => !STATED_IN_PROSE.includes(cell))
+      .map((cell) => ({ name, cell, consumers: PROTOCOLS.filter((_, at) => cells[at] === cell).join(', ') })),
+  )
+  const merged = Map.groupBy(exceptions, ({ cell, consumers }) => `${cell} ${consumers}`).values()
+  const lines = merged.map((same) => [
+    same.map(({ name }) => labelOf(name)).join(', '),
+    same[0].consumers,
+    resultOf(same[0].cell),
+  ])
+  return table(['Attributes', 'Consumers', 'Result'], [...lines])
 }
 
-function cellText(cell: Cell): string {
-  if (cell === 'applies' || cell === 'refused') return cell
+function labelOf(name: string): string {
+  const [key, ...value] = name.split('=')
+  return `\`${[ATTRIBUTES[key].flag?.split(' ')[0] ?? ATTRIBUTES[key].label?.en, ...value].join(' ')}\``
+}
+
+function resultOf(cell: Cell): string {
+  if (cell === 'refused') return 'The client gets an error.'
   if (!(cell in REASONS)) throw new Error(`the cell ${cell} names no reason`)
-  return `no (${Object.keys(REASONS).indexOf(cell) + 1})`
+  return `No effect. ${REASONS[cell]}`
 }
