@@ -1,4 +1,4 @@
-/** The load generator of `dledger-cli bench` and of bench/: a producer, a consumer or both (docs/decisions/libraries.md). */
+/** The load generator of `dledger-cli bench` and of bench/: a producer, a consumer or both (src/libraries.md). */
 import { randomBytes } from 'node:crypto'
 import { type EventLoopUtilization, performance } from 'node:perf_hooks'
 import { setTimeout as pause } from 'node:timers/promises'

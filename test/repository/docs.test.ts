@@ -27,7 +27,8 @@ const REPOSITORY_PATH = new RegExp(
   `(?<![\\w./-])(?:${DIRECTORIES.join('|').replaceAll('.', '\\.')})/[\\w./*<{-]*`,
   'g',
 )
-const CITED_PAGE = /(?<![\w./-])docs\/[\w./#-]*\w/g
+/** A path below `docs`, or a Markdown file below `src`, with an optional anchor. */
+const CITED_PAGE = /(?<![\w./-])(?:docs\/[\w./#-]*\w|src\/[\w./-]*\.md(?:#[\w-]+)?)/g
 
 const files = [...readdirSync(new URL('../..', import.meta.url)).filter(isPage), ...filesBelow(DIRECTORIES)]
 const pages = files.filter(isPage)
@@ -75,6 +76,8 @@ test('the checks report what is missing and nothing else', () => {
   ])
   const comment = 'See docs/architecture.md#principles, docs/architecture.md#gone and docs/gone.md.'
   expect(missingCitations(comment)).toEqual(['docs/architecture.md#gone', 'docs/gone.md'])
+  const besideCode = 'See src/README.md#terms, src/README.md#gone, src/gone.md and src/gone.ts.'
+  expect(missingCitations(besideCode)).toEqual(['src/README.md#gone', 'src/gone.md'])
   expect(anchors('# A `b_c`, [d](e)\n```\n# comment\n```\n## F\n## F')).toEqual(['a-b_c-d', 'f', 'f-1'])
 })
 
