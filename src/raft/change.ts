@@ -37,7 +37,7 @@ export function leaveJoint(core: Core, leading: Leading): void {
 /**
  * Appends the old configuration after an uncommitted joint one whose new voters are silent, instead of stepping down.
  * Only the leader that appended the joint configuration may do so, because no other node knows that the final one
- * does not exist. docs/decisions/sites.md has the safety argument.
+ * does not exist. src/raft/abandoned-change.md has the safety argument.
  */
 export function abandonChange(core: Core, leading: Leading): void {
   const { latest, current, previous } = core.membership

@@ -1,7 +1,7 @@
 /**
  * Detects a leader whose log lacks an entry that this node knows to be committed. Raft excludes that only while every
- * node keeps its disk, and a rolled-back voter does not (docs/decisions/corruption.md#rollbacks). This node may then hold the last
- * copy of acknowledged entries, so it keeps its log and ignores all further messages.
+ * node keeps its disk, and a rolled-back voter does not (docs/decisions/corruption.md#diverged-histories). This node may
+ * then hold the last copy of acknowledged entries, so it keeps its log and ignores all further messages.
  */
 import type { LogIndex, NodeId, Term } from '../base/brand.ts'
 import type { Core } from './core.ts'

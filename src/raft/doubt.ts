@@ -1,11 +1,12 @@
 /**
  * The rules for a node in doubt, whose damaged log tail was truncated or whose disk was rolled back. It may have lost
- * entries that it acknowledged in terms up to `doubtTerm`, and does not know which (docs/decisions/corruption.md).
+ * entries that it acknowledged in terms up to `doubtTerm`, and does not know which
+ * (docs/decisions/corruption.md#votes-in-doubt).
  *
- * - Its votes are flagged, including those for itself. A candidate needs a majority of unflagged votes, or the votes
- *   of all voters (quorum.ts).
- * - It does not follow the leader of an affected term, because that leader still counts the lost acknowledgements. It
- *   advances to the next term instead, which forces a new election.
+ * - Its votes are flagged, including those for itself. A candidate needs a majority of unflagged votes, or the votes of
+ *   all voters (quorum.ts). For each committed entry, either set includes a voter that still has the entry.
+ * - It does not follow the leader of an affected term, because that leader still counts the lost acknowledgements, and
+ *   Raft cannot retract them. It advances to the next term instead, which forces a new election.
  * - The doubt ends once an entry of a later term is locally durable, and was verified by the leader or written by this
  *   node as leader. That term's leader had all earlier committed entries, so this node now has them too.
  */

@@ -1,10 +1,14 @@
 /**
  * The rules that move the leadership away from a node whose links carry heartbeats but too little data. They change
- * only when a node asks for or grants votes, so safety does not depend on them (docs/decisions/replication.md).
+ * only when a node asks for or grants votes, so safety does not depend on them
+ * (docs/decisions/replication.md#slow-disks-and-impaired-links).
  *
- * The followers decide, because only they know whether they would do better, and because the leader may never see the
- * requests that its link drops. A follower challenges the leader with a pre-vote, and keeps replicating meanwhile. A
- * challenge that no majority supports therefore costs nothing.
+ * A leader could abdicate when its commits stall, as TigerBeetle's primary does. But a leader whose link drops the
+ * forwarded sends has nothing to commit, and a stall does not distinguish a bad link from overload.
+ *
+ * The followers therefore decide, and only they know whether they would do better. A follower challenges the leader
+ * with a pre-vote, and keeps replicating meanwhile. A challenge that no majority supports thus costs nothing, and one
+ * bad link deposes no leader.
  */
 import type { NodeId } from '../base/brand.ts'
 import type { Core } from './core.ts'

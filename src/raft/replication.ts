@@ -6,7 +6,13 @@
  * That heartbeat may be queued after megabytes of entries. A second heartbeat therefore bypasses the queue and refers
  * only to acknowledged entries. It maintains the peer's election timer and the leader's quorum under any load.
  *
- * The commit index of a lazy entry waits for the next append or heartbeat, which saves a message to each peer.
+ * The commit index of a lazy entry waits for the next append or heartbeat, which saves a message to each peer. With few
+ * clients, each client message is an entry, and waking a peer's process costs more than that message does. An entry is
+ * lazy if only the leader needs its results, as for most sends, claims and acknowledgements. The cost is that followers
+ * apply the entry that much later.
+ *
+ * Every follower still receives each entry at once. Batching entries for a follower that the commit does not need saves
+ * no measurable CPU time, and leaves that follower unable to win an election.
  */
 import { logIndex, type LogIndex } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'

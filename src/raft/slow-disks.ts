@@ -1,7 +1,11 @@
 /**
  * The rules that keep a group available when a durable write takes longer than an election timeout. They change only
  * when a node campaigns, grants a pre-vote or steps down, so safety does not depend on them. With fast disks they have
- * no effect (docs/decisions/replication.md).
+ * no effect (docs/decisions/replication.md#slow-disks-and-impaired-links).
+ *
+ * An election takes four to six syncs in sequence, two for each write of term and vote. On a throttled volume, that
+ * exceeds the election timeout. Term and vote are nevertheless always durable before a message depends on them.
+ * Requesting votes earlier would save two syncs, but would add a case to the safety argument.
  */
 import type { NodeId } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'

@@ -4,7 +4,8 @@
  *
  * A fault at position P is truncated as a torn write if all of these hold:
  *
- * 1. The intact log before P reaches the synced mark, below which everything was durable.
+ * 1. The intact log before P reaches the synced mark, below which everything was durable. The mark can lag by a second,
+ *    so a file that is later shortened above the mark looks like a write that was never acknowledged.
  * 2. P is in the last segment, because a segment is durable before the next one is created.
  * 3. At most one write's bytes follow P. A write starts only after the previous one is durable, so any further bytes
  *    prove that P was durable.

@@ -4,6 +4,10 @@
  * Each member opens four connections to every peer. `raft` carries its Raft messages, and only keepalives in return;
  * the peer's messages arrive on the connection that the peer dialled. `beat` carries heartbeats that must not queue
  * after megabytes of log. `call` carries calls and their replies, and `bulk` the calls of members that are catching up.
+ *
+ * Members do not use gRPC streams. An append carries records exactly as the segment files store them, so a follower
+ * verifies and writes them without a codec. The cost is that the project maintains its own flow control, idle detection
+ * and reconnection.
  */
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'

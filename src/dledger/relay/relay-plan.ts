@@ -2,6 +2,9 @@
  * The leader's plan for sending the log to each standby site once. One standby of a site, the relay, receives the
  * records. The others receive references to the entries that the relay has acknowledged (append-reference.ts).
  *
+ * The log thus crosses the link between the sites only once. The cost is that the other standbys lag by one more round
+ * trip. reference-resolver.ts shows why the records that they read from the relay are the leader's.
+ *
  * The plan advances once per tick, so a standby costs the leader one append per tick instead of one per entry. It only
  * delays and routes appends, so Raft's safety does not depend on it.
  */

@@ -1,6 +1,13 @@
 /**
  * Tracks proposed commands and their waiting callers. A caller receives the state machine's reply, or an error whose
  * outcome is `none` (no effect) or `unknown` (may still commit).
+ *
+ * An entry is a batch. Each entry costs a header, a checksum and a slot in each peer's window, so all waiting commands
+ * share one entry of up to `ENTRY_BYTES_TARGET`. A larger command gets an entry of its own. Batches grow with the load,
+ * because commands that arrive during an fdatasync wait for the next one, and because a busy leader delays a small
+ * entry (batch-pacer.ts).
+ *
+ * The cost is that a command has no log index of its own. An entry is acknowledged, replayed and truncated as a whole.
  */
 import type { LogIndex, Term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'

@@ -1,6 +1,6 @@
 /**
  * Tracks the peers whose history conflicts with this member's, and decides whether this member is in the minority. Terms
- * play no part in that, because each history has counted its own (docs/decisions/corruption.md#rollbacks).
+ * play no part in that, because each history has counted its own (docs/decisions/corruption.md#diverged-histories).
  *
  * A member ignores the Raft messages of a conflicting peer. That is always safe, because Raft tolerates lost messages.
  */

@@ -1,6 +1,18 @@
 /**
  * Exchanges testimonies with the peers, and puts this member in doubt when a peer or the hypervisor shows that its data
- * directory was rolled back. Keeps a member whose history has diverged out of the group (docs/decisions/corruption.md#rollbacks).
+ * directory was rolled back. Keeps a member whose history has diverged out of the group
+ * (docs/decisions/corruption.md#rollbacks).
+ *
+ * The doubt extends to the term T, which is the later of this member's term and the witness's (`rollbackOf`). The doubt
+ * also covers what the member lost in a term after T:
+ *
+ * - If the member lost a vote, its second vote counts only in a unanimous election. The first candidate has voted for
+ *   itself, so that election fails.
+ * - If the member lost entries, then in a group of three the third voter has them. The witness was still in T after the
+ *   rollback, so a leader that ends the doubt needs that third voter.
+ *
+ * With five voters, the second argument holds only once a member that knows the later term has connected and raised T
+ * (`#coverTermOf`). Until then, a deposed leader can end the doubt.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import { type LogIndex, type NodeId, term, type Term } from '../../base/brand.ts'

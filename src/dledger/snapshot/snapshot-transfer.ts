@@ -2,6 +2,11 @@
  * Snapshot transfer, both sending and receiving, for members that cannot catch up from the log (thesis 5.3;
  * docs/decisions/replication.md). A snapshot is the tables at one entry and the retained log up to it.
  *
+ * The receiver pulls the snapshot. It knows what it lacks, so a broken connection needs no record of what was sent.
+ *
+ * The member installs the snapshot by reopening its storage (snapshot-install.ts), and serves no clients meanwhile.
+ * Swapping the state in a running member would be a second, less tested startup path.
+ *
  * The Raft core decides on the installation. If the files were replaced first, the core would decide about a log that
  * no longer exists.
  */

@@ -1,7 +1,9 @@
 /**
  * Deletes the segments below the state machine's floor. Their entries can never be applied again, so the tables are
  * synced first. A checkpoint that covers them is also written first, so that the remaining log can rebuild the tables.
- * No entry is deleted until a state that includes it is known to load.
+ *
+ * No entry is deleted until a dry run has loaded a state that includes it. Checksums show only that the rows are those
+ * that were written. If the loader refused them after the log was deleted, no member could start.
  *
  * A synced LevelDB write would not suffice, because the rows in an older LevelDB log file may not be in a table file
  * yet. The memtables are therefore flushed.

@@ -4,7 +4,9 @@
  * flight.
  *
  * LevelDB does not verify its checksums on reads, so every row that it returns is verified here against the machine's
- * `RowAudit`. After the first damage the store reports `TablesDamaged`, and nothing more is read or written.
+ * `RowAudit`, which has the checksums in memory. This finds changed, stale and missing rows, whereas a checksum inside
+ * the row would find only changed ones. After the first damage the store reports `TablesDamaged`, and nothing more is
+ * read or written.
  */
 import { broken } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'

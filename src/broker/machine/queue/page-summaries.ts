@@ -3,6 +3,9 @@
  * with late pointers, so that startup does not have to read the pages. Summaries are local to a member: they are stored
  * with the tables, outside the replicated rows.
  *
+ * Reading all pages would make startup take time in proportion to the backlog. The cost of verifying only the summaries
+ * is that a damaged page can be found after the member has joined its group.
+ *
  *   key    u8 0xff, u8 0xff, u8 1, u32 queue number, u64 number of the first page, a multiple of 64
  *   value  u8 version, 3; for each page u32 and u32: its two sums; u64 the size of all messages; for each page with late
  *          pointers u8 its index among the 64 and u64 their lowest position; u32 CRC-32 of the key and all preceding bytes
