@@ -1,6 +1,6 @@
 /**
  * SendMessage on each value of `transport`: two groups of three members take turns under the same load. The ratio
- * decides which transport is the default (docs/decisions/client-protocols.md).
+ * decides which transport is the default (src/rpc/transport/builtin-transport.ts).
  */
 import { join } from 'node:path'
 import { Group } from '../harness/group.ts'

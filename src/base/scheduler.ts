@@ -6,6 +6,9 @@
  * has scans that wait. In the second, after timers and I/O, waiting scans resume. Owners lead that phase in rotation, so
  * an owner's share does not depend on the number of its scans.
  *
+ * The budget is `TURN_UNITS` of work, and at most twice `PHASE_MS` of time. The evaluation of one message is never
+ * interrupted, so a turn can exceed its budget by that much. Without access control, all clients count as one owner.
+ *
  *   if (scheduler.mustWait(owner)) await scheduler.wait(owner) // Any state may have changed.
  *   scheduler.charge(step())
  */

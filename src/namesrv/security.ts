@@ -1,6 +1,6 @@
 /**
  * The certificate of a name server, and who may register with it. Reading routes needs no credentials, because a name
- * server knows no users (docs/decisions/security.md).
+ * server knows no users.
  */
 import { X509Certificate } from 'node:crypto'
 import { BrokerError, messageOf } from '../base/errors.ts'

@@ -1,5 +1,6 @@
 /**
  * Plans claims for messages whose sends are not applied yet, so that a claim commits in the same entry as its send.
+ * This saves the commit that otherwise precedes a delivery.
  *
  * Normal messages take the queues of their topic in turn, which predicts their offsets. The prediction is wrong after a
  * duplicate, a refused send or another writer. That is safe: `apply` skips a part whose offsets do not exist, and

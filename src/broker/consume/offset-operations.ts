@@ -1,6 +1,10 @@
 /**
  * Offset-based consumption on the leader: pulls, and the offsets that groups commit themselves. A read writes no log
  * entry; it confirms the leadership first, so that it sees every write acknowledged before it.
+ *
+ * A deposed leader must not answer a pull, even with committed messages. The next leader may have purged those
+ * messages, or reset or paused the consumer group. The cost is that each pull waits for a commit or for a shared round
+ * of heartbeats (ReadIndex).
  */
 import { splitClientId } from '../../base/access/client-id.ts'
 import { type LogIndex, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'

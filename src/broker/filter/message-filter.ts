@@ -1,4 +1,10 @@
-/** The interface of a message filter, independent of the expression language. */
+/**
+ * The interface of a message filter, independent of the expression language.
+ *
+ * The leader evaluates a filter before it claims, so that a message that does not match costs no delivery attempt. A
+ * tag filter needs only the pointer's tag hash for that, but an SQL filter must read each message. A Bloom filter
+ * beside each pointer would save those reads, but would add work to every send.
+ */
 import { type FilterText, isSameFilterText } from '../machine/subscription/subscription-commands.ts'
 import type { ParsedMessage } from './parsed-message.ts'
 

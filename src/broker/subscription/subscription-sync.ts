@@ -1,6 +1,9 @@
 /**
  * Catches a leader up with the subscriptions of the other broker groups, and holds back the release of kept messages until it
  * has (docs/decisions/broker-groups.md#subscriptions).
+ *
+ * Each leader pulls the subscriptions. The same pull serves a broker group that was down, restored or added later, so
+ * no broker group has to remember what another has missed.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import { millis } from '../../base/brand.ts'

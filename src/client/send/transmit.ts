@@ -1,4 +1,8 @@
-/** Takes sends to the broker. The sends of one turn to a topic share a request, in which each keeps its own result. */
+/**
+ * Takes sends to the broker. The sends of one turn to a topic share a request, in which each keeps its own result.
+ *
+ * The sends do not form a RocketMQ batch, because one bad message would then fail the others.
+ */
 import { hostname } from 'node:os'
 import { crc32 } from '../../base/crc32.ts'
 import type { Draft } from '../../rpc/draft.ts'

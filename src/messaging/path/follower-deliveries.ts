@@ -1,6 +1,9 @@
 /**
  * Keeps message bodies off the leader's links. The leader answers a follower's receive or pull with references into the
  * log, and the follower reads the bytes from its own copy. A follower that cannot do so fetches them from the leader.
+ *
+ * The leader still selects, filters and claims the messages, and reads each one to decide on its delivery. The cost is
+ * therefore that a backlog is read from two disks.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import { type Layout, list, NUMBER, struct, U32 } from '../../base/encoding/layout.ts'

@@ -1,4 +1,12 @@
-/** Loads and calls the WebAssembly kernel of `scan-kernel.as`, which either accepts a send or declines it. Pure. */
+/**
+ * Loads and calls the WebAssembly kernel of `scan-kernel.as`, which either accepts a send or declines it. Pure.
+ *
+ * The kernel validates and hashes the messages of a common request in one pass, faster than JavaScript does. It reports
+ * no errors. It declines any unusual request, and the JavaScript scan (`scan-message.ts`) then defines the result.
+ *
+ * The costs are a second implementation, which tests compare with the first, and a wasted attempt for each declined
+ * request.
+ */
 import { utf8 } from '../../base/bytes.ts'
 import { FNV_START, fnv } from '../../base/encoding/hash64.ts'
 import {

@@ -1,4 +1,10 @@
-/** Wraps a server's methods with the request scan, so that no handler decodes unchecked bytes. */
+/**
+ * Wraps a server's methods with the request scan, so that no handler decodes unchecked bytes.
+ *
+ * A small request can claim millions of list items, and separate checks in each front end would drift apart. The member
+ * that receives a request therefore checks it against shared limits (docs/reference/limits.md#requests) before it
+ * decodes or forwards it. The cost is one more pass over the request.
+ */
 import { broken, unreachable } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { type CallDefinition, callsOf } from '../protos.ts'

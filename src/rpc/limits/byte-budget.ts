@@ -6,9 +6,10 @@
  * unless they hold little (`isMinor`). A charge that still does not fit is refused; a read from the log waits instead
  * (`replyMemory`).
  *
- * Eviction alone does not protect other clients, because the stalled program's next reply takes the freed memory. No name
- * identifies that program either: it can use many connections and consumer groups. So the replies that were waiting when
- * an unread reply was evicted are deferred (`DEFERRED_SHARE`), and medium calls have room that bulk replies cannot take.
+ * Eviction alone does not protect other clients, because the stalled program's next reply takes the freed memory. A
+ * share for each user or connection does not help either: programs share users, and one program can use many
+ * connections and consumer groups. So the replies that were waiting when an unread reply was evicted are deferred
+ * (`DEFERRED_SHARE`), and medium calls have room that bulk replies cannot take.
  */
 import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'

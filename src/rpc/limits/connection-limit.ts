@@ -1,5 +1,5 @@
 /**
- * Limits client connections so that storage and peers never run out of file descriptors (docs/decisions/overload.md). The
+ * Limits client connections so that storage and peers never run out of file descriptors. The
  * process's own descriptors are measured, since their number grows with its data. A reserve covers those that it can
  * open between two measurements, and clients get the rest. A protocol with a limit of its own takes a share of that rest.
  */

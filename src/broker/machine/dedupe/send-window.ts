@@ -3,6 +3,10 @@
  * only appends to it; the leader looks keys up before it proposes (`broker/dedupe/deduplicator.ts`). A full page leaves
  * memory once it is drained, and only its fingerprints stay. The newest page is never deleted, so that no page number
  * is reused.
+ *
+ * Repeats are rare, so only the leader spends time on looking for them. The window has its own rows in the tables,
+ * although the log holds the same keys. A restart would otherwise read the log of the whole window, which can be
+ * gigabytes or may already be deleted.
  */
 import type { Millis } from '../../../base/brand.ts'
 import { Reader } from '../../../base/bytes.ts'

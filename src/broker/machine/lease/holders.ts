@@ -3,6 +3,10 @@
  * the design. A reply can be lost, so a holder has one numbered batch in flight and repeats it until it has the results; the
  * holder's row keeps the last results, so a repeat is not applied again (thesis 6.3). And a member can die without closing its
  * connections, so each batch renews a lease, and the leader ends the connections when the lease expires.
+ *
+ * The deduplication of sends could not replace the numbered batches, because MQTT messages have no id and clients reuse
+ * a packet id at once. The cost is that a member commits one batch for each round trip, so a large publish delays the
+ * member's other clients. A publish of QoS 0 travels in the same batches, and is no cheaper to store.
  */
 import { assert } from '../../../base/assert.ts'
 import { type Layout, NUMBER, struct, TEXT } from '../../../base/encoding/layout.ts'

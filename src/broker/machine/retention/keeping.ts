@@ -1,6 +1,10 @@
 /**
  * The rule of keeping: a message stays until every subscription and forward that is owed it has ended it. The leader plans
  * with this rule, and `apply` enforces it.
+ *
+ * Which messages a topic must keep is replicated state (`release-mark.ts`), and `apply` checks every deletion against
+ * it. If only the leader derived that state, other commands would not know of it, and the kept amount could grow
+ * without a send.
  */
 import { queueGroupName } from '../../../base/amqp/names.ts'
 import { DESTINATION_KINDS } from '../../../base/attributes/topic.ts'

@@ -2,6 +2,9 @@
  * The *unowned* messages of a queue arrived while it had no reader, or were held by its last one. They stay until a reader really consumes them, so the
  * row also records what each reader has read without a jump. A start position, a reset and a seek are jumps.
  *
+ * The row records only the ranges that each reader has passed, because a bit for each message would add work to every
+ * acknowledgement. The cost is that some consumed messages stay longer than necessary.
+ *
  * `apply` cannot evaluate filters. The leader therefore finds the consumed messages (`broker/retention/unowned-search.ts`), and
  * `releaseKept` removes them from either end of the range. The queue's marks move independently of the range.
  *

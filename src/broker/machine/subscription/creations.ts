@@ -1,7 +1,9 @@
 /**
- * The identities of subscriptions, which make them an observed-remove set across broker groups
- * (docs/decisions/broker-groups.md#subscriptions). A subscription holds the identities of its concurrent creations, and exists
- * while one of them is not deleted.
+ * The identities of subscriptions, which make them an observed-remove set across broker groups. A subscription holds
+ * the identities of its concurrent creations, and exists while one of them is not deleted.
+ *
+ * Each creation has an identity, and a deletion names the identities that it saw. Copying subscriptions by name could
+ * undo a deletion, and ordering the changes by time would depend on clocks.
  */
 import type { Millis } from '../../../base/brand.ts'
 import { utf8 } from '../../../base/bytes.ts'

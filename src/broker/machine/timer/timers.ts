@@ -3,6 +3,13 @@
  * CRC-32, and the row itself until it is drained. A command that removes or changes a timer therefore carries the row
  * as the leader read it, and `apply` compares the CRC.
  *
+ * A timing wheel would roll distant timers over repeatedly, and a heap would take about 200 bytes of memory for each
+ * timer. The cost of the table is that startup reads all timers.
+ *
+ * The leader proposes the due timers, and `apply` checks them against their CRCs and log time. Even a faulty leader can
+ * thus fire only a timer that exists, and only once. A timer fires before its due time only if the command sets
+ * `ignoresDueTime`, or if it is a retry that a step back of log time has postponed (`isPostponedRetry`).
+ *
  * Timer row, under u64 due time and u64 timer id: u8 version, u32 topic id, u64 position, u32 size, u32 tag CRC-32;
  * in version 2 then u8 queue id, in version 3 instead u16 queue id, in version 4 u16 queue id (0xffff for none) and u8 1.
  * Timer ends row, a singleton: u8 version, u64 next timer id; in version 2 then u64 highest id that was fired early.
