@@ -3,6 +3,7 @@ import type { ProblemCode } from '../../base/health/problems.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { type Finding, type FindingOf, sentencesOf } from '../findings/finding.ts'
 import { registrationCodeOf } from './member-problems.ts'
+import { unlessRevoked } from './status-advice.ts'
 import { isConnected } from './status-quorum.ts'
 
 /** One finding for each name server at which any of these members of one group fails. */
@@ -15,7 +16,7 @@ export function nameServerFindings(states: readonly MemberStatus[]): Finding[] {
 
 /** The advice for a name server at which at least one of these members of one group fails. */
 export function nameServerAdvice(address: string, states: readonly MemberStatus[]): string {
-  return sentencesOf(nameServerFinding(address, states)).advice ?? ''
+  return unlessRevoked(sentencesOf(nameServerFinding(address, states)).advice ?? '', states)
 }
 
 function nameServerFinding(

@@ -2,6 +2,7 @@
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { Commands } from '../findings/declaration.ts'
 import { adviceOf, type Finding, reported, sentencesOf, textsOf } from '../findings/finding.ts'
+import { withAdjustedAdvice } from './status-advice.ts'
 import {
   committedBy,
   type GroupFacts,
@@ -34,10 +35,10 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
           ...digests(active),
           ...quotaFindings(leader),
         ]
-  const own = [
-    ...reported('fault', faults, commands),
-    ...reported('warning', warningsOf(facts, quorum), commands),
-  ]
+  const own = withAdjustedAdvice(
+    [...reported('fault', faults, commands), ...reported('warning', warningsOf(facts, quorum), commands)],
+    facts.members,
+  )
   const reasons = textsOf(own, 'fault')
   // A finding belongs to the standbys if it appears only when they are included. Sentences are compared, because the remedy of
   // the same fault may differ.
@@ -47,7 +48,10 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
       (finding) => !reasons.includes(sentencesOf(finding, commands).text),
     ),
   ]
-  const ofStandbys = reported('standby', standbys.length > 0 ? standbyFaults() : [], commands)
+  const ofStandbys = withAdjustedAdvice(
+    reported('standby', standbys.length > 0 ? standbyFaults() : [], commands),
+    facts.members,
+  )
   return {
     group: facts.group,
     clusterId: answering[0]?.status?.clusterId ?? '',

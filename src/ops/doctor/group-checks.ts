@@ -3,6 +3,7 @@ import { isIP } from 'node:net'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import { sentencesOf } from '../../health/findings/finding.ts'
 import { refusalIn } from '../../health/status/member-problems.ts'
+import { unlessRevoked } from '../../health/status/status-advice.ts'
 import { supersededFinding } from '../../health/status/status-findings.ts'
 import { nameServerAdvice } from '../../health/status/name-server-findings.ts'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
@@ -43,8 +44,10 @@ export async function checkGroup(endpoints: readonly string[], probes: Probes): 
       probes,
     )
   })
-  const advice =
-    'check that the member is running and that firewalls allow its client port; run doctor -c FILE on its host'
+  const advice = unlessRevoked(
+    'check that the member is running and that firewalls allow its client port; run doctor -c FILE on its host',
+    statuses,
+  )
   return [
     ...[...addresses]
       .filter(([host]) => isIP(host) === 0)

@@ -394,3 +394,14 @@ test.each<[string, string, Partial<Probes>]>([
   expect(await checkGroup(ENDPOINTS, probes)).toContainEqual(finding)
   expect(await checkHost(CONFIG, probes)).toContainEqual(finding)
 })
+
+test('after a revocation, the advice for a silent member or name server excludes a revoked host', async () => {
+  const nameServerFailures = [{ address: 'vm1:9876', error: 'connection refused' }]
+  const member: Probes['member'] = (address) =>
+    address === 'vm1:8081'
+      ? failed('ECONNREFUSED')
+      : answer(address, { revokedKeyCount: 2, nameServerFailures })
+  const findings = await checkGroup(ENDPOINTS, { ...HEALTHY, member })
+  for (const words of ['check that the member is running', 'start name server'])
+    expect(findings.find(({ advice }) => advice?.startsWith(words))?.advice).toContain('replace that host')
+})

@@ -2,6 +2,7 @@
 import { shellWord } from '../../../base/text/shell-word.ts'
 import { FLAG, type Field, NUMBER, NUMBERS, TEXTS } from '../../../health/findings/declaration.ts'
 import { type Finding, type FindingCode, FINDINGS } from '../../../health/findings/finding.ts'
+import { adjustedAdvice } from '../../../health/status/status-advice.ts'
 import type {
   BrokerGroupStatus,
   ObservedMember,
@@ -39,7 +40,12 @@ export function adviceSteps(groups: readonly BrokerGroupStatus[]): AdviceStep[] 
 
 function groupSteps({ findings, leaderId, members }: BrokerGroupStatus): (Step | Check)[] {
   const all = findings.map(typedFinding)
-  const steps = all.flatMap((finding) => findingSteps(finding, all))
+  const states = members.flatMap(({ status }) => status ?? [])
+  const steps = all.flatMap((finding) =>
+    findingSteps(finding, all).map((step, at) =>
+      at === 0 ? { ...step, text: adjustedAdvice(finding, step.text, states) } : step,
+    ),
+  )
   const silent = members.filter(({ status }) => !status)
   if (leaderId === 0 && silent.length > 0) {
     const others = silent.map(({ id, endpoint, consoleUrl }) => ({
