@@ -57,8 +57,12 @@ export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'wait
   record(group: string, state: FoundedState): Promise<void>
 }
 
-/** What keeps a step waiting. A situation selects the advice if the wait ends. */
-type Obstacle = string | { readonly text: string; readonly situation: Situation } | undefined
+/**
+ * What keeps a step waiting. If the wait ends, a situation selects the advice, and `finalText` replaces `text`. A remedy
+ * belongs only there, because every restart passes through states that would need one if they lasted.
+ */
+type Obstacle =
+  string | { readonly text: string; readonly finalText?: string; readonly situation?: Situation } | undefined
 
 /** Resolves when all steps have run and all groups are healthy. A partial plan waits only for leaders. Throws `StalledError`. */
 export async function execute(plan: Plan, execution: Execution): Promise<void> {
@@ -101,7 +105,7 @@ export async function execute(plan: Plan, execution: Execution): Promise<void> {
       const obstacle =
         obstacleWithout(execution.absentHosts, group) ??
         silentMember(group, sets, ({ endpoint }) => !isOnHosts(execution.absentHosts, endpoint))
-      return obstacle && withAdvice(obstacle, group)
+      return obstacle && { text: obstacle, finalText: withAdvice(obstacle, group) }
     },
   )
 }
@@ -203,7 +207,7 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
     (group) => {
       const obstacle =
         unhealthy(group, execution) ?? silentMember(group, [step.set], ({ id }) => id === idIn(group))
-      return obstacle && withAdvice(obstacle, group)
+      return obstacle && { text: obstacle, finalText: withAdvice(obstacle, group) }
     },
   )
 }
@@ -360,12 +364,16 @@ async function awaitGroups(
           ? [`no member of ${name} answers this machine`, ...causes].join('; ')
           : await obstacleOf(group, all)
       if (obstacle === undefined) continue
-      const { text, situation } = typeof obstacle === 'string' ? { text: obstacle, situation: {} } : obstacle
+      const {
+        text,
+        finalText = text,
+        situation = {},
+      } = typeof obstacle === 'string' ? { text: obstacle } : obstacle
       execution.waiting(text)
       const reported = all.flatMap(({ findings }) => findings.map(situationOf))
       const { cluster } = reported.find((one) => one?.cluster?.is === 'unjoined') ?? {}
       const { lineage } = reported.find((one) => one?.lineage?.is === 'superseded') ?? {}
-      return new StalledError('TIMEOUT', `${failure}: ${text}`, { lineage, ...situation, cluster })
+      return new StalledError('TIMEOUT', `${failure}: ${finalText}`, { lineage, ...situation, cluster })
     }
     return all.filter(({ group }) => names.includes(group))
   }

@@ -102,6 +102,19 @@ describe('a restart', () => {
     expect(await run([restartOf(2)])).toMatchObject({ events: ['update b'], error: '' })
   })
 
+  test.each([
+    ['does not answer', WITHOUT_3, 'start member 3'],
+    ['cannot reach member 3', [...WITHOUT_3.slice(0, 2), up(3)], 'check firewalls'],
+  ])('shows "%s" while it waits, and the remedy only if the wait fails', async (reason, after, remedy) => {
+    for (const step of [restartOf(3), { type: 'backup', host: 'c' }]) {
+      const shown: string[] = []
+      const { error } = await run([step], { after, waiting: (text) => shown.push(text) })
+      expect(shown.at(-1)).toContain(reason)
+      expect(shown.at(-1)).not.toContain(remedy)
+      expect(error).toMatch(new RegExp(`${reason}.*; ${remedy}`))
+    }
+  })
+
   test('waits while another voter is down, but not for the member itself', async () => {
     const refused = await run([restartOf(2)], { members: WITHOUT_3 })
     expect(refused).toMatchObject({
