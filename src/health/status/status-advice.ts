@@ -2,7 +2,10 @@
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { Finding, ReportedFinding } from '../findings/finding.ts'
 import type { MemberFacts } from './status-facts.ts'
+import { mayBeReconnecting } from './status-quorum.ts'
 
+const RECONNECTING_ADVICE =
+  'a member has just started: check again in a few seconds, when its links should be up'
 const REVOKED_CAVEAT =
   'If the key of a host is revoked, replace that host instead (docs/operating/tls.md#after-a-host-is-stolen)'
 
@@ -20,6 +23,11 @@ export function withAdjustedAdvice(
 
 /** `states` are those of the members that answer in the finding's broker group. */
 export function adjustedAdvice(finding: Finding, advice: string, states: readonly MemberStatus[]): string {
+  if (
+    finding.code === 'link-down' &&
+    finding.peerIds.every((to) => mayBeReconnecting({ from: finding.memberId, to }, states))
+  )
+    return RECONNECTING_ADVICE
   return bringsHostBack(finding) ? unlessRevoked(advice, states) : advice
 }
 

@@ -7,7 +7,7 @@ import { interruptedSwitch } from './interrupted-switch.ts'
 import { hasProblem, problemsIn, refusalIn } from './member-problems.ts'
 import { nameServerFindings } from './name-server-findings.ts'
 import { type GroupFacts, type MemberFacts, subjectOf, type SupersededMember } from './status-facts.ts'
-import { canElect, isConnected, majorityOf, type Quorum } from './status-quorum.ts'
+import { canElect, isConnected, majorityOf, mayBeReconnecting, type Quorum } from './status-quorum.ts'
 
 /** The findings about availability, the most urgent first. */
 export function availabilityFindings(facts: GroupFacts, quorum: Quorum): Finding[] {
@@ -124,7 +124,10 @@ function electionRemedy(
   if (voting.length === 0 && standbys.some(({ status }) => status !== undefined)) return 'start-active-site'
   if (voting.length < needed) return 'start-members'
   if (canElect(voting, needed, [...brokenLinks, ...quorum.impairedLinks])) return undefined
-  return voting.some(({ status }) => status?.peers.some(isTlsBlocked)) ? 'correct-tls' : 'restore-network'
+  if (voting.some(({ status }) => status?.peers.some(isTlsBlocked))) return 'correct-tls'
+  const states = voting.flatMap(({ status }) => status ?? [])
+  const lasting = brokenLinks.filter((link) => !mayBeReconnecting(link, states))
+  return canElect(voting, needed, [...lasting, ...quorum.impairedLinks]) ? 'wait' : 'restore-network'
 }
 
 function memberFindings(member: MemberFacts, facts: GroupFacts, quorum: Quorum): Finding[] {

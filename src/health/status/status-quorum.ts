@@ -10,6 +10,8 @@ import { type BrokenLink, LAG_ENTRIES_MAX, type MemberFacts } from './status-fac
 export const SILENT_MS_MAX = 5_000
 /** A leader that has committed none of its waiting entries for this long does not count as one. */
 const COMMIT_STALL_MS_MAX = 5_000
+/** The uptime by which a member has opened its data, and it and its peers have dialed each other, even on a busy host. */
+const RECONNECT_MS_MAX = 10_000
 
 export interface Quorum {
   /** 0 without a leader that a majority follows. */
@@ -122,6 +124,11 @@ export function canElect(
 /** Whether the member that reported `state` has a peer connection to member `id`. */
 export function isConnected(state: MemberStatus | undefined, id: number): boolean {
   return peerOf(state, id)?.connected === true
+}
+
+/** Whether a recent start of either end may explain a broken link. Rule: this selects advice, and never a verdict. */
+export function mayBeReconnecting({ from, to }: BrokenLink, states: readonly MemberStatus[]): boolean {
+  return states.some(({ id, uptimeMs }) => (id === from || id === to) && uptimeMs < RECONNECT_MS_MAX)
 }
 
 /** Committed entries that member `id` does not have, according to the leader; 0 when that is unknown. */

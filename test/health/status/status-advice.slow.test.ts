@@ -61,3 +61,38 @@ describe('after a revocation', () => {
     expect(judgeGroup({ group: 'broker-0', members }).advice).toEqual([expect.not.stringContaining(CAVEAT)])
   })
 })
+
+describe('after a restart', () => {
+  const STARTED = { uptimeMs: 1_200 }
+  const NETWORK = /firewall|restore the network/
+  const group = (members: readonly MemberFacts[]): GroupVerdict => judgeGroup({ group: 'broker-0', members })
+  const undialed = [...WITHOUT_3.slice(0, 2), up(3, STARTED)]
+
+  test.each<[string, readonly MemberFacts[], string]>([
+    ['its peers have not reconnected', undialed, 'degraded'],
+    ['it has not reconnected', [up(1), up(2), up(3, { ...STARTED, ...peersOf(3, [1]) })], 'degraded'],
+    ['no member has reconnected', changed([alone(1), alone(2), alone(3)], STARTED), 'no leader'],
+  ])('the network is suspected only later if %s', (_, members, verdict) => {
+    const [early, late] = [group(members), group(changed(members, { uptimeMs: 10_000 }))]
+    expect(early.advice.join()).not.toMatch(NETWORK)
+    expect(early.advice.join()).toContain('has just started')
+    expect(consoleText(members)).not.toMatch(NETWORK)
+    expect(late.advice.join()).toContain('check firewalls')
+    const { reasons, margin, brokenLinks } = late
+    expect(early).toMatchObject({ verdict, reasons, margin, brokenLinks })
+    expect(late.verdict).toBe(verdict)
+  })
+
+  test('a broken link between other members is not excused', () => {
+    const { advice } = group([up(1), up(2, peersOf(2, [])), up(3, STARTED)])
+    expect(advice).toEqual([expect.stringMatching(/^check firewalls/)])
+  })
+
+  test('a failure of TLS is not excused', () => {
+    const blocked = (id: number): MemberFacts => {
+      const peers = peersOf(id, []).peers.map((peer) => ({ ...peer, tlsError: 'expired' }))
+      return up(id, { ...LEADERLESS, ...STARTED, peers })
+    }
+    expect(group([1, 2, 3].map(blocked)).advice).toEqual([expect.stringMatching(/^correct peerTls/)])
+  })
+})
