@@ -25,6 +25,8 @@ import {
 } from '../deployment/host-set.ts'
 import { configurationFiles, NAMESRV_PATHS, secretPath } from '../deployment/host-files.ts'
 import { installScript } from '../deployment/install-script.ts'
+import { STEPS_FILE } from '../deployment/output-directory.ts'
+import { currentNotes } from '../deployment/remaining-steps.ts'
 import {
   keyHashOf,
   REVOKED_FILE,
@@ -46,22 +48,37 @@ export function refreshDirectory(
   nowMs: number,
   write: typeof replaceFile = replaceFile,
 ): void {
+  const current = sets.flatMap(allHostsOf).map(directoryOf)
+  const known = readdirSync(directory).filter((name) => existsSync(join(directory, name, INSTALL_SCRIPT)))
+  // The README comes first, because the hosts' directories show the change only until they are refreshed.
+  const hasChanged = known.length > 0 && new Set(known).symmetricDifference(new Set(current)).size > 0
+  if (hasChanged || existsSync(join(directory, RETIRED_DIRECTORY))) refreshReadme(directory, sets, nowMs)
   for (const set of sets) {
     for (const host of set.hosts)
       refreshHost(join(directory, directoryOf(host)), set, host, secrets.get(host) ?? [], write)
   }
-  const current = sets.flatMap(allHostsOf).map(directoryOf)
-  for (const name of readdirSync(directory)) {
-    if (current.includes(name) || !existsSync(join(directory, name, INSTALL_SCRIPT))) continue
-    mkdirSync(join(directory, RETIRED_DIRECTORY), { recursive: true, mode: 0o700 })
-    renameSync(join(directory, name), join(directory, RETIRED_DIRECTORY, `${name}-${nowMs}`))
-  }
+  for (const name of known.filter((one) => !current.includes(one)))
+    renameSync(join(directory, name), retiredPath(directory, name, nowMs))
   const [first] = sets
   const path = join(directory, SECRET_FILES.profile)
   if (first === undefined || !existsSync(path)) return
   const profile = readSecretDocument(path).document
   profile.set('endpoints', endpointsOf(first, first.groups[0]))
   write(path, profile.toString(), 0o600)
+}
+
+/** The former text is kept, because the operator may have added to it. */
+function refreshReadme(directory: string, sets: readonly HostSet[], nowMs: number): void {
+  const [former, text] = [textIn(directory, STEPS_FILE), `${currentNotes(sets)}\n`]
+  if (former === '' || former === text) return
+  replaceFile(retiredPath(directory, STEPS_FILE, nowMs), former, 0o644)
+  replaceFile(join(directory, STEPS_FILE), text, 0o644)
+}
+
+/** Creates the parent directory of the result. */
+function retiredPath(directory: string, name: string, nowMs: number): string {
+  mkdirSync(join(directory, RETIRED_DIRECTORY), { recursive: true, mode: 0o700 })
+  return join(directory, RETIRED_DIRECTORY, `${name}-${nowMs}`)
 }
 
 /** Atomic and durable. A file that has the text already is not touched. */

@@ -6,7 +6,7 @@ import { DEPLOYMENT_FILE } from './deployment-file.ts'
 
 export function classicFailoverSteps(set: HostSet): string[] {
   const { groups, hosts, listen } = set
-  const [{ failover }] = groups
+  const [{ failover, memberIds }] = groups
   if (failover === undefined) return []
   const host = failoverHost(failover)
   const all = groups.flatMap((group) => (group.failover ? failoverHost(group.failover) : []))
@@ -26,7 +26,7 @@ export function classicFailoverSteps(set: HostSet): string[] {
   }
   return [
     `The members answer DNS queries for ${host}. Let the site's resolvers reach their UDP and TCP port ${REMOTING_DEFAULTS.dnsPort}, and add these records to the parent zone, or forward that name to the hosts.${listen === undefined ? '' : natNote}`,
-    hosts.flatMap((member, at) => delegation(host, member, at + 1)).join('\n'),
+    hosts.flatMap((member, at) => delegation(host, member, memberIds?.[at] ?? at + 1)).join('\n'),
   ]
 }
 

@@ -39,7 +39,7 @@ export function remainingSteps(
   server: string,
   hasMetricsAuth = false,
 ): string {
-  const { groups, nameServers, namesrvPort, security, joins, sites: [first, standby] = [] } = set
+  const { groups, security, joins, sites: [first, standby] = [] } = set
   const { hosts } = set
   const founders = first?.hosts ?? hosts
   let stepCount = 0
@@ -49,10 +49,6 @@ export function remainingSteps(
   const access = security === 'open' ? '' : ` --profile ${localPath(join(out, SECRET_FILES.profile))}`
   const oneOfEach = groups.flatMap((group) => endpointsOf(set, group).slice(0, 1))
   const staging = `dledger-${groups[0].clusterId}`
-  const opened = [
-    ...groups.flatMap(({ ports }) => [ports.client, ports.peer]),
-    ...(nameServers === undefined ? [namesrvPort] : []),
-  ]
   const onEach = (some: readonly string[], command: string): string[] =>
     some.map((host) => sudoOn(host, command))
   const copy = (host: string): string =>
@@ -70,12 +66,7 @@ export function remainingSteps(
     `One command installs the program and runs all numbered steps: ${server} deploy ${localPath(out)}`,
     'To follow the steps with your own tooling, first install Node.js and the dledger package on each host.',
     `The steps describe the first deployment, and do not follow later edits of ${DEPLOYMENT_FILE}.`,
-    `Each host must accept TCP ports ${opened.join(', ')} from the others.`,
-    classicNote(set),
-    ...streamNotes(set, 'mqtt', { open: 'TCP or WebSocket', secure: 'TLS or secure WebSocket' }),
-    ...streamNotes(set, 'amqp', { open: 'TCP', secure: 'TLS' }),
-    ...securityWarnings(set),
-    ...classicFailoverSteps(set),
+    ...networkNotes(set),
     step('Copy and install the files:', [
       ...hosts.map(copy),
       ...onEach(hosts, `sh ${staging}/${INSTALL_SCRIPT}`),
@@ -123,6 +114,35 @@ export function remainingSteps(
           `Keep ${out} private and backed up. It holds the key of the CA, and the super user's secret key in ${SECRET_FILES.profile}.`,
         ]),
   ].join('\n\n')
+}
+
+/** What replaces the steps when the hosts have changed. It has no commands, because a group is founded only once. */
+export function currentNotes(sets: readonly HostSet[]): string {
+  return [
+    `The hosts have changed since "dledger init", so its steps no longer apply. "dledger deploy" rewrites this file from ${DEPLOYMENT_FILE}.`,
+    ...sets.flatMap((set, at) => [
+      `For ${set.groups.map(({ name }) => name).join(', ')} on ${set.hosts.join(', ')}:`,
+      ...networkNotes(set),
+      ...(at === 0 && set.joins === undefined ? [connectionSnippets(set)] : []),
+      ...(isShared(set) ? addressNotes(set) : []),
+      consoleNote(set),
+    ]),
+  ].join('\n\n')
+}
+
+function networkNotes(set: HostSet): string[] {
+  const opened = [
+    ...set.groups.flatMap(({ ports }) => [ports.client, ports.peer]),
+    ...(set.nameServers === undefined ? [set.namesrvPort] : []),
+  ]
+  return [
+    `Each host must accept TCP ports ${opened.join(', ')} from the others.`,
+    classicNote(set),
+    ...streamNotes(set, 'mqtt', { open: 'TCP or WebSocket', secure: 'TLS or secure WebSocket' }),
+    ...streamNotes(set, 'amqp', { open: 'TCP', secure: 'TLS' }),
+    ...securityWarnings(set),
+    ...classicFailoverSteps(set),
+  ]
 }
 
 type HostSite = NonNullable<HostSet['sites']>[number]
