@@ -1,7 +1,8 @@
 /** Numbers and times as people read them. Pure. */
 import { bytesText } from '../base/text/byte-text.ts'
+import { countText } from '../base/text/count-text.ts'
 
-export { bytesText }
+export { bytesText, countText }
 
 /** `3_725_000` is `1h2m`, `61_000` is `1m1s`: the two largest units. */
 export function durationText(ms: number): string {
@@ -24,11 +25,6 @@ export function durationText(ms: number): string {
 /** Events per second: `0.02`, `12.5`, `1250`. */
 export function rateText(perSecond: number): string {
   return String(Number(perSecond.toFixed(perSecond < 1 ? 2 : perSecond < 100 ? 1 : 0)))
-}
-
-/** `1 queue`, `2 queues`. */
-export function countText(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`
 }
 
 /** `a, b and c`. */
