@@ -8,6 +8,7 @@ import {
   PRIORITY_FACTOR_MAX,
   QUEUES_PER_SMALL_TOPIC_MAX,
 } from '../limits.ts'
+import { countText } from '../text/count-text.ts'
 import { type Attributes, defaultsAboveLevel, type Settings, settingsIn } from './attribute.ts'
 
 const ATTEMPTS_HELP = 'delivery attempts before a message becomes a dead letter'
@@ -166,7 +167,8 @@ export const GROUP_TAGGED_OPTIONS = {
     max: DELIVERY_RATE_MAX,
     flag: '--rate <N>',
     help: { create: RATE_HELP, update: RATE_HELP },
-    sentence: (rate) => `Each broker group delivers at most ${rate} messages per second.`,
+    sentence: (rate) =>
+      `Each broker group delivers at most ${countText(Number(rate), 'message')} per second.`,
     label: { en: 'Delivery rate limit', zh: '投递速率上限' },
     hint: {
       en: 'Messages per second in each broker group; 0 for no limit.',

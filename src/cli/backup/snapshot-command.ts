@@ -15,7 +15,7 @@ import {
   type LocateOptions,
   nameServersOf,
 } from '../options/cli-options.ts'
-import { bytesText, listText } from '../../ops/format.ts'
+import { bytesText, countText, listText } from '../../ops/format.ts'
 import { clusterIdOption } from '../options/cluster-id-option.ts'
 import { note, say } from '../output/terminal.ts'
 import { exportBackup, saveRunningMember, saveStoppedMember } from '../../ops/backup/save-backup.ts'
@@ -113,7 +113,7 @@ async function saveRunning(path: string, address: string, options: SaveOptions):
   report(path, describe('Saved', manifest, options, omitted <= 0))
   if (omitted > 0) {
     note(
-      `WARNING: this member runs an older version, which omits its log tail from a backup. The last ${omitted} entries are missing and may have been acknowledged. Stop the member and save it with --config.`,
+      `WARNING: this member runs an older version, which omits its log tail from a backup. The last ${countText(omitted, 'entry is', 'entries are')} missing and may have been acknowledged. Stop the member and save it with --config.`,
     )
   }
 }
@@ -187,7 +187,9 @@ function describe(
   const { group, clusterId, members, appliedIndex, digest, base, end, savedAtMs } = manifest
   const unapplied = tail.lastIndex - appliedIndex
   const commits =
-    unapplied === 0 ? '' : ` A restored group commits the ${unapplied} entries after that state.`
+    unapplied === 0
+      ? ''
+      : ` A restored group commits the ${countText(unapplied, 'entry', 'entries')} after that state.`
   const lines = [
     `${done} group ${group} of cluster ${clusterId} (members ${listText(members.map(String))}).`,
     `State at entry ${appliedIndex}, digest ${digest}, ${bytesText(end - base.position)} of log.`,

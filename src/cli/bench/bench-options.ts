@@ -5,7 +5,7 @@ import { allowedNames, GROUP_NAME, isName, type NameRule, TOPIC_NAME } from '../
 import { MIB } from '../../base/units.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
-import { bytesText } from '../../ops/format.ts'
+import { bytesText, countText } from '../../ops/format.ts'
 import { type BenchMode, type BenchPlan, storedBytesOf } from '../../ops/bench/bench-plan.ts'
 
 const NAMESPACE = /^[|\w-]{1,64}$/
@@ -49,12 +49,12 @@ export function planOf(mode: BenchMode, options: BenchOptions): BenchPlan {
   const inflight = inflightOf(size, batch, options.inflight)
   if (options.connections !== undefined && options.connections > inflight) {
     throw new UsageError(
-      `--connections exceeds the ${inflight} sends in flight: lower it, or raise --inflight`,
+      `--connections exceeds the ${countText(inflight, 'send')} in flight: lower it, or raise --inflight`,
     )
   }
   if (mode !== 'consume' && rate > 0 && 1000 * batch > rate * duration) {
     throw new UsageError(
-      `at --rate ${rate}, a send of ${batch} messages is due less often than once in --duration: raise either, or lower --batch`,
+      `at --rate ${rate}, a send of ${countText(batch, 'message')} is due less often than once in --duration: raise either, or lower --batch`,
     )
   }
   if (options.timeout !== undefined && options.timeout <= warmupMs + duration) {
@@ -94,7 +94,7 @@ function callsMaxOf(mode: BenchMode, size: number, batch: number, options: Bench
   const allowed = Math.floor(maxBytes / (storedBytesOf(size) * batch))
   const wanted = Math.ceil((count ?? 100_000) / batch)
   if (allowed < (count === undefined ? 1 : wanted)) {
-    const what = count === undefined ? 'one send' : `${count} messages`
+    const what = count === undefined ? 'one send' : countText(count, 'message')
     throw new UsageError(`${what} would exceed --max-bytes, which is ${bytesText(maxBytes)}: raise it`)
   }
   return mode === 'consume' ? Math.min(allowed, wanted) : allowed

@@ -1,6 +1,6 @@
 /** The result of a `bench` run as text. */
 import type { Latencies } from '../../load/histogram.ts'
-import { bytesText } from '../../ops/format.ts'
+import { bytesText, countText } from '../../ops/format.ts'
 import { tableText } from '../output/text-table.ts'
 import type { BenchReport, Throughput } from '../../ops/bench/bench-report.ts'
 
@@ -10,7 +10,7 @@ const RATE_KEPT = 0.95
 export function reportText(report: BenchReport): string {
   const { produce, consume, seconds } = report
   const throughput = ({ messages, messagesPerSecond }: Throughput): string =>
-    `${messages} messages in ${seconds} s: ${messagesPerSecond} messages/s`
+    `${countText(messages, 'message')} in ${seconds} s: ${messagesPerSecond} messages/s`
   const withLast = (count: number, last: string | null): string =>
     last === null ? String(count) : `${count} (last: ${last})`
   const lines = [

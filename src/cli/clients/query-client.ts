@@ -54,7 +54,7 @@ function waitingText({ message, dueMs, transactionId, parked }: WaitingMessage, 
 /** The body in one line for a table. */
 export function bodyLine({ body, bodyBytes }: StoredMessage): string {
   const text = body.byteLength === 0 && bodyBytes > 0 ? undefined : textOf(body)
-  return text === undefined ? `(${bodyBytes} bytes)` : text.replaceAll(/\s+/g, ' ')
+  return text === undefined ? `(${countText(bodyBytes, 'byte')})` : text.replaceAll(/\s+/g, ' ')
 }
 
 /** Where a message stands. */

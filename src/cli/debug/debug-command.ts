@@ -7,6 +7,7 @@ import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { gather } from '../../health/status/status-gather.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { EXIT, UsageError } from '../../ops/exit-codes.ts'
+import { countText } from '../../ops/format.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { note, say, writeBytes } from '../output/terminal.ts'
 import { cliCommand } from '../../ops/program-path.ts'
@@ -56,7 +57,8 @@ async function saveBundle(given: string | undefined, options: BundleOptions): Pr
   for (const warning of reports.flatMap(gapsOf)) note(`warning: ${warning}`)
   const answered = reports.filter(({ files }) => files.size > 0).length
   if (options.json === true) say(JSON.stringify({ file, ...manifestOf(reports, time) }, undefined, 2))
-  else if (file !== '-') say(`Wrote ${file} with the data of ${answered} of ${reports.length} members.`)
+  else if (file !== '-')
+    say(`Wrote ${file} with the data of ${answered} of ${countText(reports.length, 'member')}.`)
   if (answered > 0) return
   note('error: no member answered, so the bundle holds only the errors')
   process.exitCode = EXIT.failed

@@ -200,7 +200,7 @@ function placeText({ brokerGroup }: LedgerStatus): string {
 
 function retentionText({ retention }: Pick<LedgerStatus, 'retention'>): string {
   if (retention === null) return 'an unknown number of entries'
-  const parts = [`up to ${retention.entriesMax} entries`, sizeText(retention.bytesMax)]
+  const parts = [`up to ${entriesText(retention.entriesMax)}`, sizeText(retention.bytesMax)]
   if (retention.ageMsMax > 0) parts.push(`${retention.ageMsMax / 1_000} s`)
   const full =
     retention.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST ? 'then drops the oldest' : 'then rejects appends'
@@ -211,7 +211,7 @@ function sizeText(size: number): string {
   for (const unit of ['TiB', 'GiB', 'MiB', 'KiB'] as const) {
     if (size >= BYTE_UNITS[unit] && size % BYTE_UNITS[unit] === 0) return `${size / BYTE_UNITS[unit]} ${unit}`
   }
-  return `${size} bytes`
+  return countText(size, 'byte')
 }
 
 async function list(options: GroupOptions): Promise<void> {
@@ -270,7 +270,7 @@ async function status(name: string, options: CommonOptions): Promise<void> {
   if (waitingCandidates > 0) say(`Waiting candidates: ${waitingCandidates}.`)
   if (snapshot) {
     const savedAt = new Date(snapshot.savedAtMs).toISOString()
-    say(`Snapshot: at index ${snapshot.index}, ${snapshot.bytes} bytes, saved at ${savedAt}.`)
+    say(`Snapshot: at index ${snapshot.index}, ${countText(snapshot.bytes, 'byte')}, saved at ${savedAt}.`)
   }
 }
 

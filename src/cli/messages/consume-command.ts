@@ -11,7 +11,7 @@ import { withGroupHint, withTopicHint, openQuietAdmin, withRemedy } from '../cli
 import { pollTopic } from '../consumers/topic-tail.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { escapeLineBreaks, indentFurtherLines } from '../output/control-characters.ts'
-import { durationText } from '../../ops/format.ts'
+import { countText, durationText } from '../../ops/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { bold, note, say } from '../output/terminal.ts'
 import { openMessaging, openPolling } from '../../ops/clients/connections.ts'
@@ -212,6 +212,6 @@ function bodyText(body: Uint8Array): string {
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(body)
   } catch {
-    return `(${body.byteLength} bytes of binary data)`
+    return `(${countText(body.byteLength, 'byte')} of binary data)`
   }
 }

@@ -10,7 +10,7 @@ import type {
 import { scopedCallerOf } from '../clients/service-calls.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
-import { bytesText, durationText } from '../../ops/format.ts'
+import { bytesText, countText, durationText } from '../../ops/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { escapeLineBreaks } from '../output/control-characters.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
@@ -67,7 +67,7 @@ async function list(options: ListOptions): Promise<void> {
 
 /** What `list` shows at a time, in milliseconds since 1970. */
 export function listText({ transactions, open, parked }: TransactionList, nowMs: number): string {
-  const head = `${open} open transactions, ${parked} of them parked.`
+  const head = `${countText(open, 'open transaction')}, ${parked} of them parked.`
   if (transactions.length === 0) return head
   const age = (ms: number): string => durationText(Math.max(0, nowMs - ms))
   const state = (one: OpenTransaction): string =>

@@ -94,7 +94,7 @@ async function runMigration(options: MigrateOptions): Promise<void> {
   say(reportText(report))
   if (counts.deferred > 0) {
     say(
-      `Deferred while consumers are connected to the old cluster: ${counts.deferred} retries and delayed messages. Run again once they have stopped.`,
+      `Deferred while consumers are connected to the old cluster: ${countText(counts.deferred, 'retry or delayed message', 'retries and delayed messages')}. Run again once they have stopped.`,
     )
   }
   for (const { topic, groups } of report.topics) {

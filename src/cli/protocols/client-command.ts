@@ -12,7 +12,7 @@ import type {
   VerifyMessageResponse,
 } from '../../rpc/generated/clients-types.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
-import { durationText } from '../../ops/format.ts'
+import { countText, durationText } from '../../ops/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { note, say } from '../output/terminal.ts'
@@ -91,7 +91,7 @@ async function list(options: ListOptions): Promise<void> {
   say(found.clients.length === 0 ? emptyText('No client is connected.') : clientTable(found.clients))
   if (found.omitted.length > 0)
     note(
-      `${omittedCount(found)} more clients are not listed. Add --contains, or page through "mqtt session list" or "amqp connection list".`,
+      `${countText(omittedCount(found), 'more client is', 'more clients are')} not listed. Add --contains, or page through "mqtt session list" or "amqp connection list".`,
     )
   for (const warning of found.warnings) note(`Warning: ${warning}`)
   for (const member of found.unreachable)

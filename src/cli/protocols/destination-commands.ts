@@ -7,6 +7,7 @@ import { DESTINATION_KINDS } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { HOME_LIST_MAX } from '../../base/limits.ts'
 import { withDisplayNames } from '../../base/text/display-names.ts'
+import { countText } from '../../ops/format.ts'
 import type { AmqpCalls } from '../../rpc/generated/amqp-types.ts'
 import { withAdmin } from '../clients/admin-calls.ts'
 import { callerOf } from '../clients/service-calls.ts'
@@ -119,7 +120,7 @@ async function remove(
   const { groups } = await withAdmin(options, (client) => client.call('DescribeTopic', { name }))
   const describeLoss = async (): Promise<Deletion> => {
     const counts = await purgeCounts(name, options)
-    const delayed = counts?.delayedMessages ? `, ${counts.delayedMessages} delayed ones` : ''
+    const delayed = counts?.delayedMessages ? `, ${countText(counts.delayedMessages, 'delayed one')}` : ''
     const what = `destination ${address} with ${counts ? messagesText(counts) : 'its messages'}${delayed} and its subscriptions`
     return { what, unconsumed: unconsumedOf(counts) }
   }

@@ -14,7 +14,7 @@ import {
   endpointsOf,
   withCommonOptions,
 } from '../options/cli-options.ts'
-import { bytesText } from '../../ops/format.ts'
+import { bytesText, countText } from '../../ops/format.ts'
 import { note, say } from '../output/terminal.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import { type CompactionTarget, compactLog, type MemberResult } from '../../ops/compaction/compact-log.ts'
@@ -98,7 +98,9 @@ async function purge(name: string, options: ConfirmedOptions): Promise<void> {
 
 function countsText(counts: PurgeTopicResponse): string {
   const queued = messagesText(counts)
-  return counts.delayedMessages === 0 ? queued : `${queued} and ${counts.delayedMessages} delayed ones`
+  return counts.delayedMessages === 0
+    ? queued
+    : `${queued} and ${countText(counts.delayedMessages, 'delayed one')}`
 }
 
 async function compact(options: CompactOptions): Promise<void> {

@@ -5,7 +5,7 @@ import { UsageError } from '../../ops/exit-codes.ts'
 import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationMs } from '../options/duration-option.ts'
 import { whole } from '../options/whole-option.ts'
-import { durationText } from '../../ops/format.ts'
+import { countText, durationText } from '../../ops/format.ts'
 import { note, say } from '../output/terminal.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import {
@@ -94,7 +94,7 @@ async function verify(options: VerifyOptions): Promise<void> {
   const io = { note, onCoverage: noteCoverage }
   const result = await runVerify(endpointsOf(options).addresses, plan, io, async (traffic) => {
     note(
-      `Sending ${plan.rate} messages per second to ${plan.name} for ${durationText(plan.durationMs)}. Inject faults now; Ctrl-C ends the traffic.`,
+      `Sending ${countText(plan.rate, 'message')} per second to ${plan.name} for ${durationText(plan.durationMs)}. Inject faults now; Ctrl-C ends the traffic.`,
     )
     const ticker = setInterval(() => note(progressText(traffic.progress)), PROGRESS_MS)
     return traffic.run(stop, abandon).finally(() => clearInterval(ticker))

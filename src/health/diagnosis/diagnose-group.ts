@@ -1,5 +1,6 @@
 /** Derives the causes of a consumer group's backlog from the facts of the leaders and the list of its clients. Pure. */
 import { DELIVERY_RATE_MAX, GROUP_NAME_LENGTH_MAX } from '../../base/limits.ts'
+import { countText } from '../../base/text/count-text.ts'
 import { displayName } from '../../base/text/display-names.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../../broker/api/catalog.ts'
 import type {
@@ -145,7 +146,7 @@ function* throttles({ group, limits, paused, sentPerSecond }: GroupFacts): Gener
     yield finding(
       'throttled',
       {
-        en: `The group has reached its limit of ${total('inFlightMax')} messages in flight${scope.en}. It gets more when its consumers acknowledge some.`,
+        en: `The group has reached its limit of ${countText(total('inFlightMax'), 'message')} in flight${scope.en}. It gets more when its consumers acknowledge some.`,
         zh: `消费组处理中的消息已达上限 ${total('inFlightMax')} 条${scope.zh}。消费者确认消息后才会继续投递。`,
       },
       ['group', 'update', group, '--in-flight', doubled('inFlightMax')],
@@ -158,7 +159,7 @@ function* throttles({ group, limits, paused, sentPerSecond }: GroupFacts): Gener
   yield finding(
     'throttled',
     {
-      en: `The group has reached its delivery rate of ${rate} messages per second${scope.en}. The present backlog needs ${drain}.`,
+      en: `The group has reached its delivery rate of ${countText(rate, 'message')} per second${scope.en}. The present backlog needs ${drain}.`,
       zh: `消费组已达到每秒 ${rate} 条的投递速率上限${scope.zh}。投递当前积压需要 ${drain}。`,
     },
     raise,

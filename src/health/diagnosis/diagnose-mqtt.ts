@@ -1,4 +1,5 @@
 /** Derives the causes of the backlog of an MQTT session or share, which have no consumer group. Pure. */
+import { countText } from '../../base/text/count-text.ts'
 import type { MqttSessionDetail } from '../../rpc/generated/mqtt-types.ts'
 import { condensed, type Finding, finding, NO_BACKLOG } from './finding.ts'
 
@@ -51,7 +52,7 @@ function* sessionFindings(
       yield finding(
         'slow',
         {
-          en: `MQTT client ${clientId} has ${inFlight} unacknowledged${backlog === 0 ? '' : ` and ${backlog} waiting`} messages of ${filter}. If the lag does not fall, disconnect it, so that the messages are sent again.`,
+          en: `MQTT client ${clientId} has ${backlog === 0 ? countText(inFlight, 'unacknowledged message') : `${inFlight} unacknowledged and ${countText(backlog, 'waiting message')}`} of ${filter}. If the lag does not fall, disconnect it, so that the messages are sent again.`,
           zh: `MQTT 客户端 ${clientId} 在 ${filter} 上有 ${inFlight} 条未确认${backlog === 0 ? '' : `、${backlog} 条等待中`}的消息。如果数量不下降，请断开其连接以重新发送。`,
         },
         show,

@@ -2,6 +2,7 @@
 import { queueGroupName } from '../../base/amqp/names.ts'
 import { Writer } from '../../base/bytes.ts'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { countText } from '../../base/text/count-text.ts'
 import { displayName, storedName } from '../../base/text/display-names.ts'
 import { clientHash } from '../../broker/api/delivery.ts'
 import type { Draft } from '../../rpc/draft.ts'
@@ -101,7 +102,10 @@ async function explainGroup(calls: DiagnosisCalls, group: string): Promise<Diagn
   const hasAllClients = warnings.length + omitted.length === 0
   const { lag, deadLetters, queues } = inspection
   const unseen = queues.reduce((left, queue) => left - queue.lag, lag)
-  if (unseen > 0) warnings.push(`${unseen} messages are in queues with less lag, which were not examined`)
+  if (unseen > 0)
+    warnings.push(
+      `${countText(unseen, 'message is', 'messages are')} in queues with less lag, which were not examined`,
+    )
   const facts = { ...inspection, group, clients, refusals, hasAllClients, holders }
   warnings.push(...unknownHolderWarnings(facts))
   const found = diagnoseGroup(facts)

@@ -1,4 +1,5 @@
 /** The findings that come from comparing a broker group with the other groups of its cluster. Pure. */
+import { countText } from '../../base/text/count-text.ts'
 import {
   type Commands,
   declared,
@@ -173,7 +174,7 @@ export const CLUSTER_DECLARATIONS = {
   'more-differences': declared({
     meaning: 'There are `count` more findings like the preceding ones.',
     fields: { count: NUMBER },
-    text: ({ count }) => `and ${count} more differences of this kind`,
+    text: ({ count }) => `and ${countText(count, 'more difference')} of this kind`,
   }),
 }
 

@@ -1,6 +1,7 @@
 /** A member's own state in one answer, for `dledger-cli status` and tests. */
 import type { NodeId } from '../../base/brand.ts'
 import { type Problem, type ProblemCode, problemsWith } from '../../base/health/problems.ts'
+import { countText } from '../../base/text/count-text.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { AuthMode, PeerTlsMode, TlsMode } from '../../config/config.ts'
 import type { JobHealth } from '../../base/health/job-health.ts'
@@ -237,7 +238,7 @@ function problemsOf(facts: MemberFacts): Problem[] {
   if (open > 0)
     problems.push({
       code: 'log-damaged',
-      text: `${open} records of the log are damaged and no other member could supply them yet`,
+      text: `${countText(open, 'record of the log is', 'records of the log are')} damaged and no other member could supply ${open === 1 ? 'it' : 'them'} yet`,
     })
   if (facts.broker.log.status.doubtTerm !== null) {
     problems.push({
@@ -269,7 +270,7 @@ function problemsOf(facts: MemberFacts): Problem[] {
   if (parked > 0 && facts.broker.log.leading) {
     problems.push({
       code: 'transactions-parked',
-      text: `${parked} transactions were not ended by their producers: dledger-cli transaction list --parked`,
+      text: `${countText(parked, 'transaction was not ended by its producer', 'transactions were not ended by their producers')}: dledger-cli transaction list --parked`,
     })
   }
   problems.push(

@@ -11,6 +11,7 @@ import { quorumOf } from '../../health/status/status-quorum.ts'
 import { unreachable } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
+import { countText } from '../format.ts'
 import { type RestartPorts, transfer } from '../restart/rolling-restart.ts'
 import { brokerUnitOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { obstacleTo, pollUntil, withAdvice } from '../clients/status-wait.ts'
@@ -261,7 +262,7 @@ function admit(step: Admission, execution: Execution): Promise<unknown> {
       await cluster.promote(group, step.id)
     const hasRole = isVoter ? member?.role === 'voter' : isCaughtUp
     if (hasRole && list.members.every(({ id }) => id !== step.oldId)) return undefined
-    return `member ${step.id} of ${step.group} has ${member?.matchIndex ?? 0} of ${list.lastIndex} entries`
+    return `member ${step.id} of ${step.group} has ${member?.matchIndex ?? 0} of ${countText(list.lastIndex, 'entry', 'entries')}`
   })
 }
 

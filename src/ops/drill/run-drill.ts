@@ -4,6 +4,7 @@ import { newestState } from '../../health/status/cluster-findings.ts'
 import { type GroupVerdict, activeMembers, operatingVerdict } from '../../health/status/status-facts.ts'
 import { gather, type Ask } from '../../health/status/status-gather.ts'
 import { judgeGroup } from '../../health/status/status-verdict.ts'
+import { countText } from '../format.ts'
 import { type FaultName, isCut } from './drill-faults.ts'
 import { groupAt } from './drill-hosts.ts'
 import { type DrillReport, drillReport, notStarted, stepText } from './drill-report.ts'
@@ -82,7 +83,7 @@ export async function runDrill(
     return notStarted(group.group, error.message)
   }
   io.note(
-    `Partitioning group ${group.group} under ${rate} messages per second. If this command is lost, each host heals itself within ${healAfterSeconds} s.`,
+    `Partitioning group ${group.group} under ${countText(rate, 'message')} per second. If this command is lost, each host heals itself within ${healAfterSeconds} s.`,
   )
 
   const steps: StepResult[] = []

@@ -1,6 +1,6 @@
 /** How far a new member has caught up, as one line. Pure. */
 import type { MemberList, StateTransferProgress } from '../../rpc/generated/members-types.ts'
-import { bytesProgressText } from '../format.ts'
+import { bytesProgressText, countText } from '../format.ts'
 
 /** `list` is absent when no member answered; `transfer` is what the new member reports while it receives a snapshot. */
 export function catchUpText(
@@ -20,5 +20,5 @@ export function catchUpText(
   if (member.needsState) return `Member ${id}: state transfer`
   const matched = member.matchIndex ?? 0
   const percent = Math.min(100, Math.floor((100 * matched) / Math.max(1, list.lastIndex)))
-  return `Member ${id}: replicated ${matched} of ${list.lastIndex} entries (${percent}%)`
+  return `Member ${id}: replicated ${matched} of ${countText(list.lastIndex, 'entry', 'entries')} (${percent}%)`
 }

@@ -22,6 +22,7 @@ import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
+import { countText } from '../format.ts'
 import { queuesOf } from '../topic-restore/target-topic.ts'
 import { ClusterLedger, type LedgerClient } from './cluster-ledger.ts'
 import type { Holder } from './resend-route.ts'
@@ -199,7 +200,7 @@ export class RunningCluster implements ComparedCluster {
           keys.map((key) => ({ key: utf8(prefix + key), value: Uint8Array.of(1) })),
         )
         count += keys.length
-        this.link.onProgress(`Topic ${name}: ${count} messages of the running topic read`)
+        this.link.onProgress(`Topic ${name}: ${countText(count, 'message')} of the running topic read`)
         start = page.next
       } while (start !== undefined)
     }

@@ -3,6 +3,7 @@ import type { GroupVerdict, MemberFacts } from '../../health/status/status-facts
 import { canElect, isConnected, majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
 import type { RevocationReport } from '../../rpc/tls/revocation-list.ts'
 import type { HostSet } from '../deployment/host-set.ts'
+import { countText } from '../format.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 
 /** The hosts that have a revoked key. */
@@ -59,7 +60,7 @@ export function memberFaults(
 export function listFault(report: Partial<RevocationReport>, digest: string): string | undefined {
   if (report.revokedKeysDigest === undefined) return 'runs a version that ignores the list: upgrade it'
   if (report.revokedKeysDigest === digest) return undefined
-  return `has not loaded the list (it has ${report.revokedKeyCount ?? 0} revoked keys)`
+  return `has not loaded the list (it has ${countText(report.revokedKeyCount ?? 0, 'revoked key')})`
 }
 
 function majorityFault(group: string, members: readonly MemberFacts[], cut: CutHosts): string | undefined {
@@ -74,7 +75,7 @@ function majorityFault(group: string, members: readonly MemberFacts[], cut: CutH
     .filter((voter) => !remaining.includes(voter))
     .map((voter) => `${hostOf(voter.endpoint)} ${isOn(cut.all, voter) ? 'has a revoked key' : 'is down'}`)
   const causes = remaining.length < needed ? lost : [...lost, 'the others are not connected']
-  return `${group} needs ${needed} of its ${voters.length} voters, but ${causes.join(', and ')}`
+  return `${group} needs ${needed} of its ${countText(voters.length, 'voter')}, but ${causes.join(', and ')}`
 }
 
 function memberFault(

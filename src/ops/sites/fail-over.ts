@@ -169,7 +169,7 @@ function planGroup(
   const isMinority = surveys.length > 0 && surveys.length < majorityOf(memberCount)
   if (isMinority && request.allowMinority !== true && !canElectLeader(surveys))
     return minority(
-      `only ${surveys.length} of ${memberCount} members at ${request.to} are present, and the others may have more of the log`,
+      `only ${surveys.length} of ${memberCount} members at ${request.to} ${surveys.length === 1 ? 'is' : 'are'} present, and the others may have more of the log`,
     )
   let plan: FailoverPlan
   try {

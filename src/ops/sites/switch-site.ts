@@ -11,6 +11,7 @@ import type {
   SwitchSiteResponse,
 } from '../../rpc/generated/members-types.ts'
 import type { CallTypes } from '../../rpc/typed-service.ts'
+import { countText } from '../format.ts'
 import { failure, intentOf, reject } from '../situation/admit.ts'
 
 const CALL_MS = 20_000
@@ -49,7 +50,7 @@ export async function* switchSite(
   for (const group of groups) await ask(group, { site, checkOnly: true }, 'Nothing was changed.', ports)
   if (groups.length > 1) for (const group of groups) await checkRejoined(group, ports)
   for (const [switchedCount, group] of groups.entries()) {
-    const advice = `${switchedCount} of ${groups.length} broker groups are known to be active at ${site}.`
+    const advice = `${switchedCount} of ${countText(groups.length, 'broker group')} ${switchedCount === 1 || groups.length === 1 ? 'is' : 'are'} known to be active at ${site}.`
     await ask(group, { site, checkOnly: false }, advice, ports)
     // The former leader has stepped down, so the answer to this call shows that the site has a leader.
     yield { group: group.name, ...(await ask(group, { site, checkOnly: true }, advice, ports)) }

@@ -7,6 +7,7 @@ import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_PRIORITY } from '../../broker/api/catal
 import { expiryInTopic } from '../../broker/api/delivery.ts'
 import { fingerprintOf, headerOf, type ScanPosition, type TopicRestore } from '../../broker/api/queries.ts'
 import type { SavedMessage } from '../../backup/saved-topic.ts'
+import { countText } from '../format.ts'
 
 export interface Copying {
   readonly name: string
@@ -87,7 +88,7 @@ async function countHeld(
     const { fingerprints, next } = await leader.scan({ name, session: dryRun ? '' : session, start })
     for (const fingerprint of fingerprints) await addCount(scratch, session + fingerprint, 1)
     count += fingerprints.length
-    onProgress(`${count} messages of the running topic read`)
+    onProgress(`${countText(count, 'message')} of the running topic read`)
     start = next
   } while (start !== undefined)
   return count

@@ -73,3 +73,10 @@ test('depose names the token of the writer that it saw', async () => {
   expect([requests, JSON.parse(out)]).toMatchObject([[{ token: 7 }], { deposed: writer, writer: null }])
   expect(await run({}, 'depose', 'l')).toMatchObject({ requests: [], out: 'Ledger l has no writer.\n' })
 })
+
+test('a limit of one entry and a snapshot of one byte are singular', async () => {
+  const retention = { entriesMax: 1, bytesMax: 1 }
+  const { out } = await run({ firstIndex: 1, retention, snapshot: { ...snapshot, bytes: 1 } }, 'status', 'l')
+  expect(out).toMatch(/up to 1 entry\b.* 1 byte\b/)
+  expect(out).toContain('1 byte, saved at')
+})
