@@ -26,6 +26,11 @@ const PARENT_MS = 50
 const LOG_WAIT_MS = { stopped: 3_000, failed: 1_000 }
 /** A wrapper such as npm passes on its own copy of a Ctrl-C. */
 const SAME_SIGNAL_MS = 1_000
+/**
+ * A small buffer retains the whole slab of Node's pool, but input, output and log lines that wait are charged by their
+ * length. With the default of 64 KiB, one client that does not read can hold 100 MiB outside every budget.
+ */
+const BUFFER_POOL_BYTES = 8 * 1024
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const
 
 /** What runs in the process. */
@@ -67,6 +72,7 @@ export async function runServer(
 ): Promise<void> {
   const { logger } = log
   tuneCollector()
+  Buffer.poolSize = BUFFER_POOL_BYTES
   const failed = (error: unknown): void => {
     logger.error({ error }, 'the process cannot continue')
     giveUp(error, log)
