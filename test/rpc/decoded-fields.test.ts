@@ -30,3 +30,10 @@ test('a declared oneof names the field that is set, also in a nested message', (
     results: [{ result: 'failed', failed: { code: '', message: '', outcome: '' } }, {}],
   })
 })
+
+test('a request with several fields of a oneof keeps them all, so it means the same as in earlier releases', () => {
+  const { encode, decode } = codecOf('dledger.v1.ChangeMembersRequest')
+  const [add, remove] = [encode({ add: { id: 4 } }), encode({ remove: { id: 2 } })]
+  for (const bytes of [Buffer.concat([add, remove]), Buffer.concat([remove, add])])
+    expect(decode(bytes)).toMatchObject({ add: { id: 4 }, remove: { id: 2 }, change: 'remove' })
+})
