@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { encodeControl } from '../../../../src/frontends/amqp/codec/encode.ts'
 import { TRANSACTIONS_PER_CONNECTION_MAX } from '../../../../src/frontends/amqp/endpoint/transactions.ts'
 import { TRANSACTION_BYTES_MAX, TRANSACTION_SENDS_MAX } from '../../../../src/base/amqp/amqp-limits.ts'
@@ -52,6 +52,20 @@ test('a commit applies sends and acknowledgements together, also after their lin
   expect(await amqp.empty('out')).toEqual([])
   expect([verdictOf(await coordinator.discharge(txnId)), await queues()]).toEqual(['accepted', COMMITTED])
   expect(verdictOf(await coordinator.discharge(txnId))).toBe('amqp:transaction:unknown-id')
+})
+
+test('a send that waits for its commit retains no memory besides its own bytes', async () => {
+  const amqp = await SimEndpoint.start()
+  const submit = vi.spyOn(amqp.sim.broker.amqp, 'submit')
+  const session = await amqp.session()
+  const [coordinator, sender] = [await session.coordinator(), await session.sender('out')]
+  const txnId = await coordinator.declare()
+  await sender.send('x', { state: within(txnId) })
+  await coordinator.discharge(txnId)
+  const sends = submit.mock.calls
+    .flatMap(([batch]) => batch.operations)
+    .flatMap((request) => (request.type === 'commit' ? request.messages : []))
+  expect(sends.map(({ bytes }) => bytes.buffer.byteLength - bytes.length)).toEqual([0])
 })
 
 test('a declare behind a discharge is answered after it', async () => {
