@@ -35,7 +35,7 @@ export function onlyMessage(chunk: Buffer): Buffer | undefined {
 
 /**
  * Copies the message if it is a small part of its read buffer. Use it for a message that may wait, because a view
- * retains the whole buffer, up to 64 KiB. The copy avoids Node's buffer pool, whose slabs are as large on Node 26.
+ * retains the whole buffer, up to 64 KiB. The copy avoids Node's buffer pool, for the same reason.
  */
 export function detached(message: Buffer): Buffer {
   const isSmall = message.length * RETAINED_RATIO_MAX < message.buffer.byteLength
