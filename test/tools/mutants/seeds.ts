@@ -19,7 +19,7 @@ describe.each<[Kind, number]>([
   ['service', 30],
   ['sites', 100],
   ['year', 12],
-  ['keeping', 40],
+  ['keeping', 150],
   ['network', 12],
   ['client', 40],
 ])('%s', (kind, count) => {
