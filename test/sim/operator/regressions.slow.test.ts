@@ -302,7 +302,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
   [
     'a deploy keeps the only copy, which an interrupted failover has fenced',
     'rare site events',
-    ['cut the link', 'failover east --to east; killed before a: follow g0'],
+    [
+      'cut the link',
+      'failover east --to east; killed before a: follow g0',
+      'deploy east --without-site west',
+    ],
   ],
   [
     'a repeat finishes an interrupted failover although the other site answers again',
