@@ -45,3 +45,7 @@ test('a leader whose own record rots before it is committed gets it from a follo
 test('a member goes on when its floor passes damaged records that it is reading for a peer', async () => {
   expect((await runLong('node', 1903)).failure).toBeNull()
 })
+
+test('a retry that was moved for another protocol is no longer kept when the group changes back', async () => {
+  expect((await runOne('service', 2034)).failure).toBeNull()
+})

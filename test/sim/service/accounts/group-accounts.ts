@@ -123,7 +123,9 @@ export class GroupAccounts {
     const heldCount = consumer === undefined ? 0 : consumer.inFlight.size + consumer.parked
     debt.isPulled = consumer === undefined
     debt.hadPosition ||= consumer !== undefined || group?.pullOffsets.has(queue.queue) === true
-    const { keptFrom = 0 } = debt
+    const { keptFrom = 0, storedMax = 0 } = debt
+    if (consumer !== undefined)
+      debt.storedMax = Math.max(storedMax, group?.pullOffsets.get(queue.queue)?.offset ?? 0)
     debt.keptFrom = step.machine.queue(queue.queue)?.keptFrom
     const now = step.machine.timeWithLeader
     debt.keptSince =
@@ -152,7 +154,8 @@ export class GroupAccounts {
       if (now - (debt.keptSince ?? now) > PLANNED_MS_MAX && !(debt.ended.has(offset) && offset < keptFrom)) {
         const facts = { group: debt.group, message: describe(copy), by: step.command.type }
         // A message that is in flight or parked stays kept, whatever offset the group stores.
-        const hasEnded = discharge !== false || (wasPulled && offset >= start) || hasExpired(step, copy)
+        const wasPassed = (wasPulled || offset < Math.min(storedMax, keptFrom)) && offset >= start
+        const hasEnded = discharge !== false || wasPassed || hasExpired(step, copy)
         assert(hasEnded, 'no kept message is lost', facts)
         if (copy.position < step.machine.floors.position)
           this.#cluster.tally.add('accounted: kept beyond its segment')

@@ -56,6 +56,8 @@ export interface Debt {
   readonly ended: Set<number>
   /** The queue's release mark after the last command. */
   keptFrom?: number | undefined
+  /** The highest offset that the group has stored beside a cursor. A change of its protocol forgets the stored offset. */
+  storedMax?: number
   readonly groupId: number
   readonly group: string
   readonly queue: QueueAccount
