@@ -110,11 +110,14 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     'Object.entries(peers).filter(isSurviving)',
     'Object.entries(peers).filter((peer) => isSurviving(peer) || true)',
   ]),
-  reverted('advises setting aside the only copy, which an interrupted failover has fenced', [
-    'ops/situation/classify-group.ts',
-    'places.map(({ successorId }) => successorId)',
-    'places.slice(0, 0).map(({ successorId }) => successorId)',
-  ]),
+  {
+    ...reverted('advises setting aside the only copy, which an interrupted failover has fenced', [
+      'ops/situation/classify-group.ts',
+      'places.map(({ successorId }) => successorId)',
+      'places.slice(0, 0).map(({ successorId }) => successorId)',
+    ]),
+    simulated: null,
+  },
   reverted('refuses to finish an interrupted failover once the other site answers again', [
     'ops/sites/fail-over.ts',
     'leaders.delete(group)',
