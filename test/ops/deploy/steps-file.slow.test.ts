@@ -63,3 +63,13 @@ test('a README that has missed a replacement is corrected, and a deleted one sta
   await station.deploy(conf)
   expect(text()).not.toContain('vm1')
 })
+
+test('the README names the port of the name servers only while the hosts run them', async () => {
+  const { station, conf, text } = await founded()
+  edit(conf, 'vm1', 'vm4')
+  await station.deploy(conf)
+  expect(text()).toContain('TCP ports 8081, 40911, 9876 from')
+  edit(conf, 'hostSets:', 'nameServers: []\nhostSets:')
+  await station.deploy(conf)
+  expect(text()).toContain('TCP ports 8081, 40911 from')
+})
