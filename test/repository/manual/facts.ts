@@ -21,6 +21,7 @@ const runs = JSON.parse(textOf('docs/figures.json')) as Record<string, Record<st
 const facts = new Map<string, Fact>([
   ['level', NEWEST_LEVEL],
   ['version', PROGRAM_VERSION],
+  ['measuredVersions', [...new Set(Object.values(runs).map((run) => run.version))].join(' and ')],
   ...Object.entries(runs).flatMap(([run, figures]) => prefixed(run, figures)),
   ...defaults(),
   ...ratios('job'),
