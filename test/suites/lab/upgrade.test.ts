@@ -4,6 +4,7 @@ import { LAST_RELEASE } from '../../../harness/releases.ts'
 import { releaseBuild } from '../../../jepsen-like/builds/build.ts'
 import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { copyPackage } from '../integration/installed-package.ts'
+import { blocksUnder } from '../integration/machines/manual.ts'
 import { Lab, SERVERS } from './lab.ts'
 import { Workstation } from './workstation.ts'
 
@@ -36,7 +37,7 @@ beforeAll(async () => {
   await operator.edit((file) => file.set('settings', { log: LOG }))
   await operator.deploy()
   await operator.send('early')
-  await operator.run('dledger-cli snapshot backup backups')
+  await operator.run('dledger-cli snapshot backup backups\ndledger-cli snapshot save before-upgrade.dls')
   await lab.install(['workstation'], copyPackage)
 })
 
@@ -72,4 +73,16 @@ test('a backup directory that the old CLI began and continues is restored', asyn
   await operator.send('late')
   await operator.run(`${OLD_CLI} snapshot backup backups\ndledger restore conf --from backups --yes`)
   for (const name of ['early', 'late']) await operator.expectServed(name)
+})
+
+test('the backup from before the upgrade takes the hosts back to the old version', async () => {
+  const [byHand = ''] = blocksUnder('docs/operating/recovery.md', 'Restoring by hand')
+  const restore = byHand
+    .replace(/^.*(snapshot export|systemctl start).*\n/gm, '')
+    .replace('point.dls', 'before-upgrade.dls')
+  for (const host of SERVERS) await lab.asRoot(host, 'systemctl stop dledger-broker')
+  await operator.run(`${restore}${OLD} deploy conf --yes --allow-downgrade`)
+  const old = { version: LAST_RELEASE.version, formatLevel: LAST_RELEASE.level }
+  expect(await members()).toMatchObject(SERVERS.map(() => old))
+  await operator.expectServed('early')
 })
