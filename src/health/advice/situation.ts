@@ -17,7 +17,7 @@ export const FIELDS = {
   /** The clusters whose data the hosts have. */
   lineage: ['unstarted', 'superseded', 'rivals', 'replaced', 'second-cluster', 'fork-unknown'],
   /** Why the group has no leader, or where its leader is. */
-  quorum: ['stopped', 'absent', 'lost', 'switching', 'elsewhere', 'minority'],
+  quorum: ['unreached', 'stopped', 'absent', 'lost', 'switching', 'elsewhere', 'minority'],
   /** Whether the command needs a leader. A deploy that only starts and updates members needs none. */
   need: ['leader'],
   /** The members that the group lists, compared with those on the hosts in the file. */

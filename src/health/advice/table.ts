@@ -240,6 +240,12 @@ export const TABLE: readonly Row[] = [
     },
   },
   {
+    code: 'leader-unreached',
+    when: { need: 'leader', quorum: 'unreached' },
+    refuses: ['deploy', 'return', 'restore'],
+    next: ({ absent }) => [option(repair('access', absent), REPEAT)],
+  },
+  {
     code: 'members-stopped',
     when: { need: 'leader', quorum: 'stopped' },
     refuses: ['deploy', 'return', 'restore'],

@@ -7,7 +7,7 @@ import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { SECRET_FILES } from '../deployment/host-set.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import { StalledError } from '../situation/admit.ts'
-import type { Admission, GroupState, Placement, Readdress } from './plan/steps.ts'
+import type { Admission, GroupState, Placement, Readdress, UnreachedLeader } from './plan/steps.ts'
 
 export interface DeployedCluster {
   check(): Promise<readonly GroupVerdict[]>
@@ -73,6 +73,7 @@ export async function observeGroups(cluster: DeployedCluster): Promise<Map<strin
     if (states.get(group)?.list === undefined)
       states.set(group, {
         list: await cluster.list(verdict),
+        unreachedLeader: unreachedLeaderOf(verdict),
         answering,
         members,
         running,
@@ -83,6 +84,11 @@ export async function observeGroups(cluster: DeployedCluster): Promise<Map<strin
       })
   }
   return states
+}
+
+function unreachedLeaderOf({ members, leaderId, clusterId }: GroupVerdict): UnreachedLeader | undefined {
+  const leader = members.find(({ id, status }) => leaderId !== 0 && id === leaderId && status === undefined)
+  return leader && { host: hostOf(leader.endpoint), clusterId, error: leader.error }
 }
 
 /** Throws ILLEGAL_OPERATION if a group refuses the credentials. Waiting cannot help: a member in doubt answers "unavailable". */

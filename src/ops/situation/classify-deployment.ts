@@ -141,13 +141,13 @@ function groupSituation(observation: Observation, set: HostSet, name: string, fo
   const common = { member: memberOf(set, name), ...editOf(observation, set, name) }
   const { lineage, members, need } = found
   const { facts, begunRestore, recordedHosts } = observation
-  const unreached: Observed<'quorum'> = {
+  const unjoinable: Observed<'quorum'> = {
     is: 'absent',
     fact: `no member at ${set.joins?.join(', ')} knows one`,
     addedGroups: [],
   }
-  const isLeaderless = need !== undefined && view.leaderClusterId === undefined
-  const quorum = !isLeaderless ? undefined : hasRun(set, name, facts) ? quorumOf(view) : unreached
+  const isLeaderless = need !== undefined && facts.groups.get(name)?.list === undefined
+  const quorum = !isLeaderless ? undefined : hasRun(set, name, facts) ? quorumOf(view) : unjoinable
   const site = view.failoverSite
   const journal: Observed<'journal'> | undefined = begunRestore?.groups.includes(name)
     ? { is: 'restore', fact: `a restore is unfinished, and has stopped ${name}`, restore: begunRestore.flags }

@@ -3,13 +3,15 @@ import { rootOf, supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { Flags } from '../../health/advice/next-step.ts'
 import type { Evidence, Observed } from '../../health/advice/situation.ts'
 import { majorityOf } from '../../health/status/status-quorum.ts'
+import type { UnreachedLeader } from '../deploy/plan/steps.ts'
 import { hostsIn, type Place } from './places.ts'
 
 export interface GroupView {
   readonly name: string
   readonly places: readonly Place[]
-  /** The cluster of its leader; `undefined` without one. */
+  /** The cluster of its leader, even if that is `unreachedLeader`; `undefined` without one. */
   readonly leaderClusterId: string | undefined
+  readonly unreachedLeader?: UnreachedLeader | undefined
   /** The hosts of its voters, if a running member knows them. */
   readonly voters?: readonly string[] | undefined
   /** Whether a running member knows its members, and none has a site, as after a restore. No failover is possible then. */
@@ -83,9 +85,14 @@ export function rivalsOf(view: GroupView, places: readonly Place[]): Observed<'l
   }
 }
 
-/** Why a group has no leader. */
+/** Why no leader of a group answers. */
 export function quorumOf(view: GroupView): Observed<'quorum'> {
-  const { name, places, voters, outsiders = [] } = view
+  const { name, places, voters, outsiders = [], unreachedLeader } = view
+  if (unreachedLeader !== undefined) {
+    const { host, error } = unreachedLeader
+    const fact = `its leader on ${host} does not answer this command, although other members follow it: ${error}`
+    return { is: 'unreached', absent: [host], fact }
+  }
   const evidence = withoutLeader(view)
   const holders = currentHolders(view)
   const stopped = hostsIn(holders, 'stopped')

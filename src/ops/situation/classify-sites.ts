@@ -8,7 +8,7 @@ export function withoutSuccessor(
   { view: seen, member }: GroupEvidence,
   absent: readonly AbsentMember[],
 ): Situation {
-  const view = { ...seen, leaderClusterId: undefined }
+  const view = { ...seen, leaderClusterId: seen.unreachedLeader?.clusterId }
   const [lineage, found] = [epochsOf(view), quorumOf(view)]
   const quorum = { ...found, member, fact: [found.fact, ...absent.map(({ reason }) => reason)].join('\n') }
   const isResumable = view.failoverSite !== undefined && quorum.failovers?.[0]?.['to'] === view.failoverSite

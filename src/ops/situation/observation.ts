@@ -4,7 +4,7 @@ import type { Evidence } from '../../health/advice/situation.ts'
 import { quorumOf as reportedQuorumOf } from '../../health/status/status-quorum.ts'
 import { configOf } from '../deploy/installed-members.ts'
 import { formerMembersOf, hasRun } from '../deploy/plan/plan-group.ts'
-import type { Desired, Facts, Move } from '../deploy/plan/steps.ts'
+import type { Desired, Facts, GroupState, Move } from '../deploy/plan/steps.ts'
 import { allHostsOf, type HostSet } from '../deployment/host-set.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import { type GroupView } from './classify-group.ts'
@@ -46,7 +46,8 @@ export function viewOf(
   return {
     name,
     places: placesOf(set, name, facts),
-    leaderClusterId: state?.list?.clusterId,
+    leaderClusterId: leaderClusterIdOf(state),
+    unreachedLeader: state?.unreachedLeader,
     strays: state?.members.flatMap(({ endpoint, answeredAt = endpoint, status }): Place | [] => {
       const host = hostOf(answeredAt)
       if (status === undefined || allHostsOf(set).includes(host)) return []
@@ -76,9 +77,14 @@ export function viewOf(
     recordedClusterId: facts.recordedGroups?.[name]?.clusterId,
     switchSite: state?.switchSite,
     failoverSite,
-    isOnlyFault: others.length > 0 && others.every((one) => facts.groups.get(one.name)?.list !== undefined),
+    isOnlyFault:
+      others.length > 0 && others.every((one) => leaderClusterIdOf(facts.groups.get(one.name)) !== undefined),
     absences,
   }
+}
+
+function leaderClusterIdOf(state: GroupState | undefined): string | undefined {
+  return (state?.list ?? state?.unreachedLeader)?.clusterId
 }
 
 export function addedGroupsOf({ deployment }: Desired, facts: Facts): string[] {

@@ -5,6 +5,7 @@ import { type DeploymentText, fileOf, groupsIn, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
 import { isInformed } from './informed.ts'
 import { dataIn, memberDataIn } from './messages.ts'
+import { settle } from './replication.ts'
 import { isMemberUnit } from './units.ts'
 import { answers, type Host, hostNamed, SPARE_HOSTS, type World } from './world.ts'
 
@@ -55,7 +56,7 @@ export function choicesIn(world: World): string[] {
     'back up',
     ...recoveries(world),
   ]
-  return [...steps, ...refusedSteps(world, steps)]
+  return [...steps, ...refusedSteps(world, steps), ...stepsWithoutLeader(world, steps)]
 }
 
 /** `member recover` on the last host with data, once the other hosts of a deployment without sites have lost theirs. */
@@ -96,6 +97,15 @@ function refusedSteps(world: World, steps: readonly string[]): string[] {
       'ssh,client-port',
     ),
   ]
+}
+
+/** The commands that ask for a leader, while a firewall closes the client port of one. */
+function stepsWithoutLeader(world: World, steps: readonly string[]): string[] {
+  const leader = settle(world).findLast(({ data, host }) => data.owner === 'production' && answers(host))
+  const commands = steps.filter((step) => /^(in conf add g1; )?(deploy|return) conf$/.test(step))
+  return leader === undefined
+    ? []
+    : commands.map((step) => `${step} while ${leader.host.name} refuse client-port`)
 }
 
 /** The hosts of each site that `conf` lists. */

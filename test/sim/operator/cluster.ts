@@ -49,7 +49,7 @@ export function simulatedCluster(session: Session, { sets }: Deployment): Deploy
       ),
     list(group) {
       const leader = leaderOf(group)
-      return leader && listOf(leader)
+      return leader && callFailureOn(leader.host) === undefined ? listOf(leader) : undefined
     },
     transfer(group, to) {
       const leader = change(group, 'transfer')

@@ -1,7 +1,9 @@
 /** Hosts and members that run, but refuse the operator for one command: `COMMAND while a,b refuse ssh,tls`. */
 import type { BrokerError } from '../../../src/base/errors.ts'
+import { supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { GrpcCode } from '../../../src/rpc/service.ts'
 import { brokerErrorOf } from '../../../src/rpc/status.ts'
+import type { Outcome } from './commands.ts'
 import { dataIn, writersIn } from './messages.ts'
 import { membersIn } from './replication.ts'
 import { answers, type Host, hostNamed, Violation, type World } from './world.ts'
@@ -20,20 +22,30 @@ export function callFailureOn({ refuses = [] }: Host): BrokerError | undefined {
   return failure && brokerErrorOf(...failure, () => undefined, { code: failure[0] })
 }
 
-/** The promise: no command founds a cluster beside one that serves on refusing hosts, whatever it warns of. Throws `Violation`. */
-export async function withRefusals<Result>(
+/** The commands that continue a group without its leader. */
+const RESCUES = ['site failover', 'member recover', 'restore']
+
+/**
+ * The promises: no command founds a cluster beside one that serves on refusing hosts, whatever it warns of. And no deploy or
+ * return advises a rescue while every group has a leader that a member tells it of. Throws `Violation`.
+ */
+export async function withRefusals(
   world: World,
   sentence: string,
-  run: (line: string) => Promise<Result>,
-): Promise<Result> {
+  run: (line: string) => Promise<Outcome>,
+): Promise<Outcome> {
   const [, line, names = '', kinds = ''] = /^(.*) while (\S+) refuse (\S+)$/.exec(sentence) ?? []
   if (line === undefined) return run(sentence)
   const hosts = names.split(',').map((name) => hostNamed(world, name))
   const serving = writersIn(world).filter(({ host }) => answers(host) && hosts.includes(host))
   const knownIds = dataIn(world).map(({ clusterId }) => clusterId)
+  const needsNoRescue = /^(deploy|return) /.test(line) && isLedEverywhere(world, hosts)
   for (const host of hosts) host.refuses = kinds.split(',')
   const result = await run(line)
   for (const host of hosts) delete host.refuses
+  const steps = result.advice?.options.flatMap((option) => option.steps) ?? []
+  if (needsNoRescue && steps.some((step) => step.type === 'run' && RESCUES.includes(step.command)))
+    throw new Violation(`every group has a leader, but ${result.advice?.code} advises a rescue`)
   const founded = dataIn(world).filter(({ clusterId }) => !knownIds.includes(clusterId))
   for (const { data, host } of serving)
     if (
@@ -42,4 +54,14 @@ export async function withRefusals<Result>(
     )
       throw new Violation(`the leader of ${data.group} on ${host.name} refuses, and is taken for lost`)
   return result
+}
+
+/** Whether each cluster that has had data is led, with a follower that can tell the operator so. */
+function isLedEverywhere(world: World, refusing: readonly Host[]): boolean {
+  const clusterIds = dataIn(world).map(({ clusterId }) => clusterId)
+  const witnessed = writersIn(world).flatMap(({ data, followers }) =>
+    followers.some(({ host }) => answers(host) && !refusing.includes(host)) ? data.clusterId : [],
+  )
+  const isCurrent = (id: string): boolean => !clusterIds.some((other) => supersedes(other, id))
+  return clusterIds.filter(isCurrent).every((id) => witnessed.includes(id))
 }

@@ -35,8 +35,10 @@ export interface Facts {
 }
 
 export interface GroupState {
-  /** As the leader reports it. `undefined` without a leader. */
+  /** As the leader reports it. `undefined` unless a leader answers. */
   readonly list: MemberList | undefined
+  /** The leader that other members follow, if it does not answer this command. */
+  readonly unreachedLeader?: UnreachedLeader | undefined
   /** The client addresses of the members that answer. */
   readonly answering: readonly string[]
   readonly members: readonly MemberFacts[]
@@ -46,6 +48,12 @@ export interface GroupState {
   readonly switchSite?: string | undefined
   /** Why the group is not healthy. */
   readonly reasons: readonly string[]
+}
+
+export interface UnreachedLeader {
+  readonly host: string
+  readonly clusterId: string
+  readonly error: string
 }
 
 export interface Member {
