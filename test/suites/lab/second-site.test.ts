@@ -1,6 +1,6 @@
 /** The commands of docs/operating/second-site.md, on two sites of hosts that run systemd. The tests build on each other. */
 import { readFileSync } from 'node:fs'
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { type Document, parse, parseDocument } from 'yaml'
 import { Lab } from './lab.ts'
 
@@ -125,8 +125,18 @@ test('deploy and the backups work without the lost site', async () => {
   await backUp('vm4')
 })
 
-test('the old site returns as the standby, with exactly the missing messages', async () => {
+test('a leader that only the workstation cannot reach is not taken for lost', async () => {
   await Promise.all(EAST.map((host) => lab.boot(host)))
+  const list = JSON.parse(await operate('dledger-cli member list --broker-group broker-0 --json'))
+  const [host, port] = list.members.find(({ id }) => id === list.leaderId).clientEndpoint.split(':')
+  const rule = `to ${lab.addressOf(host)} ipproto tcp dport ${port} unreachable`
+  await lab.asRoot('workstation', `ip rule add ${rule}`)
+  onTestFinished(async () => void (await lab.asRoot('workstation', `ip rule delete ${rule}`)))
+  await expect(operate(DEPLOY)).rejects.toThrow('site-superseded')
+  await expect(operate(manual(/site return conf/))).rejects.toThrow(`correct the access to ${host}`)
+})
+
+test('the old site returns as the standby, with exactly the missing messages', async () => {
   await expect(operate(DEPLOY)).rejects.toThrow('site return')
   const printed = await operate(manual(/site return conf/))
   await operate(printed.match(/dledger-cli produce --resend .*/g)?.join('\n') ?? 'false')
