@@ -21,6 +21,8 @@ cp "$(find "$tools" -xdev -path '*/bin/busybox' -print -quit)" "$root/bin"
 cp "$(dirname "$0")/init.sh" "$root/init"
 cp "$tools"/usr/lib/*/libeatmydata.so "$root/lib"
 ldd "$node" | grep -o '/[^ ]*' | xargs cp --parents -t "$root"
+# The guest has no ld.so.cache, so it finds libraries only in the standard directories.
+ldd "$node" | grep -o '/[^ ]*' | xargs cp -t "$root/lib"
 for name in cryptsetup dmsetup mkfs.ext4 mkfs.xfs; do
   program=$(find "$tools" -xdev -path "*/sbin/$name" -print -quit)
   cp "$program" "$root/bin"
