@@ -202,8 +202,7 @@ export function ack(state: MachineState, { request, receipts, merged, acceptsLat
   for (let key: Uint8Array | undefined = request, i = 0; key !== undefined; key = merged?.[i++]?.request) {
     const own = merged === undefined ? receipts : receipts.slice(valid.length, merged[i]?.start)
     const repeat = requests.find(key, REQUEST_KINDS.ack, timeWithLeader)
-    const results = repeat >= 0 ? requests.ackAnswer(repeat) : ackAll(state, own, 'acknowledged')
-    if (repeat < 0 && acceptsLate === true) ackLate(state, own, results)
+    const results = repeat >= 0 ? requests.ackAnswer(repeat) : ackAll(state, own, 'acknowledged', acceptsLate)
     if (repeat < 0) requests.rememberAck(key, results, timeWithLeader)
     if (merged === undefined) return { type: 'acked', valid: results }
     // A recorded answer of another length must not shift the results of the next request.
@@ -217,19 +216,27 @@ export function expire(state: MachineState, { receipts, reason }: Expire): Reply
   return { type: 'acked', valid: ackAll(state, receipts, reason ?? 'expired') }
 }
 
-function ackAll(state: MachineState, receipts: readonly Receipt[], reason: SettleReason): boolean[] {
+function ackAll(
+  state: MachineState,
+  receipts: readonly Receipt[],
+  reason: SettleReason,
+  acceptsLate = false,
+): boolean[] {
   const valid: boolean[] = []
+  const accept = (isValid: boolean): void => {
+    valid.push(acceptsLate ? ackLate(state, receipts[valid.length] as Receipt, isValid) : isValid)
+  }
   while (valid.length < receipts.length) {
     const receipt = receipts[valid.length] as Receipt
     const run = heldRun(state, receipts, valid.length)
     if (run === undefined) {
-      valid.push(ackOne(state, receipt, reason))
+      accept(ackOne(state, receipt, reason))
       continue
     }
     if (reason === 'acknowledged')
       state.groups.byId.get(receipt.groupId)?.consumed.add(state.now, run.end - valid.length, 0)
     endInRange(state, run.range, run.bits, reason)
-    while (valid.length < run.end) valid.push(true)
+    while (valid.length < run.end) accept(true)
   }
   return valid
 }
@@ -252,17 +259,13 @@ function ackOne(state: MachineState, receipt: Receipt, reason: SettleReason): bo
   return true
 }
 
-/** Acknowledges the late receipts among those that `ackAll` has refused, and corrects their results in `valid`. */
-function ackLate(state: MachineState, receipts: readonly Receipt[], valid: boolean[]): void {
-  for (let at = 0; at < receipts.length; at++) {
-    const receipt = receipts[at] as Receipt
-    if (valid[at] !== true) {
-      const held = latestDelivery(state, receipt)
-      if (held !== undefined) settle(state, held, 'acknowledged')
-      valid[at] = held !== undefined || wasAckedLate(state, receipt)
-    }
-    if (valid[at] === true && receipt.deadline <= state.timeWithLeader) rememberLateAck(state, receipt)
-  }
+/** The result of a receipt that may be late. `isAcked` is its result by the rules for a timely one. */
+function ackLate(state: MachineState, receipt: Receipt, isAcked: boolean): boolean {
+  const held = isAcked ? undefined : latestDelivery(state, receipt)
+  if (held !== undefined) settle(state, held, 'acknowledged')
+  const isValid = isAcked || held !== undefined || wasAckedLate(state, receipt)
+  if (isValid && receipt.deadline <= state.timeWithLeader) rememberLateAck(state, receipt)
+  return isValid
 }
 
 function settle(state: MachineState, held: Claim, reason: SettleReason): void {

@@ -51,6 +51,19 @@ test.each([false, true])(
   },
 )
 
+test.each([false, true])(
+  'a repeat in the same command succeeds after a shortened invisible time (ranges: %s)',
+  (inRanges) => {
+    const scene = new Scene({ attemptsMax: 3 })
+    scene.one({ type: 'activate', level: LATE_RECEIPTS_LEVEL })
+    scene.send(2)
+    const [first, second] = receiptsOf(scene.claim({ inRanges }))
+    expect(changeLate(scene, first, 0)).toBe(true)
+    expect(ackLate(scene, [first, second, first])).toEqual([true, true, true])
+    expect(scene.machine.consumer(1, 1)).toMatchObject({ inFlight: 0, committed: 2 })
+  },
+)
+
 test('a late receipt fails once the message was received again, also after that receiver has finished', () => {
   const { scene, receipts } = expired()
   const again = receiptsOf(scene.claim({ parts: [{ again: [FIRST] }] }))
