@@ -240,12 +240,6 @@ export const TABLE: readonly Row[] = [
     },
   },
   {
-    code: 'leader-unreached',
-    when: { need: 'leader', quorum: 'unreached' },
-    refuses: ['deploy', 'return', 'restore'],
-    next: ({ absent }) => [option(repair('access', absent), REPEAT)],
-  },
-  {
     code: 'members-stopped',
     when: { need: 'leader', quorum: 'stopped' },
     refuses: ['deploy', 'return', 'restore'],
@@ -268,6 +262,21 @@ export const TABLE: readonly Row[] = [
     next: (found, asked) => [
       provided('its former hosts still exist', putBack(found), REPEAT),
       ...continueWithoutMajority(found, asked),
+    ],
+  },
+  {
+    code: 'leader-unreached',
+    when: { need: 'leader', quorum: 'unreached' },
+    refuses: ['deploy', 'return', 'restore'],
+    next: (found, asked) => [
+      option(repair('access', found.absent), REPEAT),
+      provided(
+        'it stays out of reach, and its group can spare it',
+        systemctl('stop', found.absent, found.member && [found.member.unit]),
+        REPEAT,
+      ),
+      ...undoAdditions(found),
+      ...(found.hasFailed === true ? [option(FIX, REPEAT), afterFailedRepeat(asked)] : []),
     ],
   },
   {

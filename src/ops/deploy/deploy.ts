@@ -78,7 +78,12 @@ async function runDeploy(
   const plans = [first]
   const needsAnother = (): boolean => !dryRun && plans.at(-1)?.isPartial === true
   while (needsAnother()) {
-    if (plans.length === PLANS_MAX) throw new BrokerError('INCOMPLETE', 'a group has lost its leader again')
+    if (plans.length === PLANS_MAX)
+      await diagnose(
+        run,
+        first,
+        new StalledError('INCOMPLETE', 'a group still has no leader that answers', {}),
+      )
     plans.push(await planAndApply({ ...run, isContinuation: true }, await observe(run)))
   }
   const steps = plans

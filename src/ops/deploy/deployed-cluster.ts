@@ -70,25 +70,26 @@ export async function observeGroups(cluster: DeployedCluster): Promise<Map<strin
       .flatMap(({ endpoint, answeredAt = endpoint, status }) =>
         status ? { host: hostOf(answeredAt), clusterId: status.clusterId } : [],
       )
-    if (states.get(group)?.list === undefined)
-      states.set(group, {
-        list: await cluster.list(verdict),
-        unreachedLeader: unreachedLeaderOf(verdict),
-        answering,
-        members,
-        running,
-        reasons,
-        switchSite: verdict.findings.flatMap((one) =>
-          one.code === 'switch-interrupted' ? one.toSite : [],
-        )[0],
-      })
+    if (states.get(group)?.list !== undefined) continue
+    const list = await cluster.list(verdict)
+    states.set(group, {
+      list,
+      unreachedLeader: list === undefined ? followedLeaderOf(verdict) : undefined,
+      answering,
+      members,
+      running,
+      reasons,
+      switchSite: verdict.findings.flatMap((one) => (one.code === 'switch-interrupted' ? one.toSite : []))[0],
+    })
   }
   return states
 }
 
-function unreachedLeaderOf({ members, leaderId, clusterId }: GroupVerdict): UnreachedLeader | undefined {
-  const leader = members.find(({ id, status }) => leaderId !== 0 && id === leaderId && status === undefined)
-  return leader && { host: hostOf(leader.endpoint), clusterId, error: leader.error }
+function followedLeaderOf({ members, leaderId, clusterId }: GroupVerdict): UnreachedLeader | undefined {
+  const leader = members.find(({ id }) => id === leaderId)
+  if (leader === undefined) return undefined
+  const { endpoint, answeredAt = endpoint, error } = leader
+  return { host: hostOf(answeredAt), clusterId, error: error || 'it has not listed its members' }
 }
 
 /** Throws ILLEGAL_OPERATION if a group refuses the credentials. Waiting cannot help: a member in doubt answers "unavailable". */

@@ -90,7 +90,7 @@ export function quorumOf(view: GroupView): Observed<'quorum'> {
   const { name, places, voters, outsiders = [], unreachedLeader } = view
   if (unreachedLeader !== undefined) {
     const { host, error } = unreachedLeader
-    const fact = `its leader on ${host} does not answer this command, although other members follow it: ${error}`
+    const fact = `the leader of ${name} on ${host} does not answer this command, although other members follow it: ${error}`
     return { is: 'unreached', absent: [host], fact }
   }
   const evidence = withoutLeader(view)

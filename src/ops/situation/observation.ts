@@ -1,10 +1,11 @@
 /** What a command has observed of a deployment, and the views of one group that follow from it. Pure. */
+import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { Flags } from '../../health/advice/next-step.ts'
 import type { Evidence } from '../../health/advice/situation.ts'
 import { quorumOf as reportedQuorumOf } from '../../health/status/status-quorum.ts'
 import { configOf } from '../deploy/installed-members.ts'
 import { formerMembersOf, hasRun } from '../deploy/plan/plan-group.ts'
-import type { Desired, Facts, GroupState, Move } from '../deploy/plan/steps.ts'
+import type { Desired, Facts, GroupState, Move, UnreachedLeader } from '../deploy/plan/steps.ts'
 import { allHostsOf, type HostSet } from '../deployment/host-set.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import { type GroupView } from './classify-group.ts'
@@ -43,11 +44,14 @@ export function viewOf(
   const state = facts.groups.get(name)
   const hasLog = state?.members.some(({ status }) => status?.members.some(({ role }) => role === 'voter'))
   const others = desired.deployment.sets.flatMap(({ groups }) => groups).filter((one) => one.name !== name)
+  const places = placesOf(set, name, facts)
+  const followed = state?.unreachedLeader
+  const unreachedLeader = followed && !isGivenUp(followed, places, failoverSite) ? followed : undefined
   return {
     name,
-    places: placesOf(set, name, facts),
-    leaderClusterId: leaderClusterIdOf(state),
-    unreachedLeader: state?.unreachedLeader,
+    places,
+    leaderClusterId: (state?.list ?? unreachedLeader)?.clusterId,
+    unreachedLeader,
     strays: state?.members.flatMap(({ endpoint, answeredAt = endpoint, status }): Place | [] => {
       const host = hostOf(answeredAt)
       if (status === undefined || allHostsOf(set).includes(host)) return []
@@ -77,14 +81,25 @@ export function viewOf(
     recordedClusterId: facts.recordedGroups?.[name]?.clusterId,
     switchSite: state?.switchSite,
     failoverSite,
-    isOnlyFault:
-      others.length > 0 && others.every((one) => leaderClusterIdOf(facts.groups.get(one.name)) !== undefined),
+    isOnlyFault: others.length > 0 && others.every((one) => hasLeader(facts.groups.get(one.name))),
     absences,
   }
 }
 
-function leaderClusterIdOf(state: GroupState | undefined): string | undefined {
-  return (state?.list ?? state?.unreachedLeader)?.clusterId
+function hasLeader(state: GroupState | undefined): boolean {
+  return (state?.list ?? state?.unreachedLeader) !== undefined
+}
+
+/** Whether the operator has begun a failover away from `leader`, which may be out of the clients' reach too. */
+function isGivenUp(
+  leader: UnreachedLeader,
+  places: readonly Place[],
+  failoverSite: string | undefined,
+): boolean {
+  return places.some(
+    ({ host, site, clusterId = '', successorId = clusterId }) =>
+      supersedes(successorId, leader.clusterId) || (host === leader.host && site !== (failoverSite ?? site)),
+  )
 }
 
 export function addedGroupsOf({ deployment }: Desired, facts: Facts): string[] {

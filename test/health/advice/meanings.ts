@@ -23,10 +23,10 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   'epoch-unstarted': 'The cluster of the latest failover has no leader.',
   'failover-unfinished': 'A failover was begun, and its group has no leader.',
   'switch-interrupted': 'A site switch has left the group without a leader.',
-  'leader-unreached': 'The group has a leader, but its client port does not answer the command.',
   'members-stopped': 'The group needs a leader, and members with data are stopped.',
   'members-absent': 'The group needs a leader, and voters are out of reach or not in the file.',
   'majority-lost': 'The group needs a leader, and most of its voters have no data.',
+  'leader-unreached': 'The group has a leader, but its client port does not answer the command.',
   'site-superseded':
     'Members have data from before a failover, and may hold messages that no other member has.',
   'member-damaged': 'The identity file of a member is unreadable.',

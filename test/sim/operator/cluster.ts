@@ -23,7 +23,7 @@ import {
 } from './replication.ts'
 import type { Immediate, Session } from './session.ts'
 import { answers, type Seat, type World } from './world.ts'
-import { callFailureOn } from './refusals.ts'
+import { answersList, callFailureOn } from './refusals.ts'
 import { type MemberPorts, SilenceError } from '../../../src/ops/probe.ts'
 
 export const NO_ANSWER = new BrokerError('CLOSED', 'connect ECONNREFUSED')
@@ -49,7 +49,7 @@ export function simulatedCluster(session: Session, { sets }: Deployment): Deploy
       ),
     list(group) {
       const leader = leaderOf(group)
-      return leader && callFailureOn(leader.host) === undefined ? listOf(leader) : undefined
+      return leader && answersList(leader.host) ? listOf(leader) : undefined
     },
     transfer(group, to) {
       const leader = change(group, 'transfer')

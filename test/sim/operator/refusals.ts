@@ -22,6 +22,11 @@ export function callFailureOn({ refuses = [] }: Host): BrokerError | undefined {
   return failure && brokerErrorOf(...failure, () => undefined, { code: failure[0] })
 }
 
+/** With `list`, a leader reports its status, and fails the call that follows. */
+export function answersList(host: Host): boolean {
+  return callFailureOn(host) === undefined && host.refuses?.includes('list') !== true
+}
+
 /** The commands that continue a group without its leader. */
 const RESCUES = ['site failover', 'member recover', 'restore']
 
@@ -56,12 +61,13 @@ export async function withRefusals(
   return result
 }
 
-/** Whether each cluster that has had data is led, with a follower that can tell the operator so. */
+/** Whether no failover is begun, and each current cluster has a leader and a follower that can tell the operator so. */
 function isLedEverywhere(world: World, refusing: readonly Host[]): boolean {
   const clusterIds = dataIn(world).map(({ clusterId }) => clusterId)
   const witnessed = writersIn(world).flatMap(({ data, followers }) =>
     followers.some(({ host }) => answers(host) && !refusing.includes(host)) ? data.clusterId : [],
   )
   const isCurrent = (id: string): boolean => !clusterIds.some((other) => supersedes(other, id))
-  return clusterIds.filter(isCurrent).every((id) => witnessed.includes(id))
+  const isFailingOver = Object.values(world.hosts).some(({ record }) => record?.includes('"failover":'))
+  return !isFailingOver && clusterIds.filter(isCurrent).every((id) => witnessed.includes(id))
 }
