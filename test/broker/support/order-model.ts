@@ -158,14 +158,13 @@ export class OrderModel {
     return visibleAt > this.now || (acceptsLate && request !== '' && !isOvertaken) ? found : undefined
   }
 
-  /** The receipts that are in time take effect first. */
+  /** Each receipt has the result that it would have in a command of its own. */
   #ackAll(receipts: readonly Receipt[], acceptsLate = false): boolean[] {
-    const inTime = receipts.map((receipt) => this.#ack(receipt))
-    if (!acceptsLate) return inTime
-    return receipts.map((receipt, at) => {
+    if (!acceptsLate) return receipts.map((receipt) => this.#ack(receipt))
+    return receipts.map((receipt) => {
       const key = [receipt.queue, receipt.offset, receipt.attempt].join()
       const isRepeat = (this.#lateAcks.get(key) ?? Number.NEGATIVE_INFINITY) + REQUEST_WINDOW_MS > this.now
-      const valid = inTime[at] === true || this.#settle(this.#held(receipt, true))
+      const valid = this.#ack(receipt) || this.#settle(this.#held(receipt, true))
       if (valid && !isRepeat && receipt.deadline <= this.now) this.#lateAcks.set(key, this.now)
       return valid || isRepeat
     })
