@@ -480,7 +480,11 @@ test.each([
 
 describe('a value that is no spelling of a valid one reaches no method', () => {
   const word = fc.stringMatching(/^[a-z]{0,8}[!?][a-z]{0,8}$/)
-  const object = fc.record({ a: fc.jsonValue({ maxDepth: 1 }) })
+  // The parser refuses the name `__proto__` with a message of its own, before any field is validated.
+  const json = fc
+    .jsonValue({ maxDepth: 1 })
+    .filter((value) => !JSON.stringify(value).includes('"__proto__":'))
+  const object = fc.record({ a: json })
   const noText = fc.oneof(fc.boolean(), object, fc.tuple(object))
   const noNumber = fc.oneof(word, fc.integer({ max: -1 }), fc.integer({ min: 2 ** 32 + 1, max: 2 ** 40 }))
   const noCount = fc.oneof(
