@@ -129,7 +129,7 @@ test('a leader that only the workstation cannot reach is not taken for lost', as
   await Promise.all(EAST.map((host) => lab.boot(host)))
   const list = JSON.parse(await operate('dledger-cli member list --broker-group broker-0 --json'))
   const [host, port] = list.members.find(({ id }) => id === list.leaderId).clientEndpoint.split(':')
-  const rule = `to ${lab.addressOf(host)} ipproto tcp dport ${port} unreachable`
+  const rule = `to ${lab.addressOf(host)} ipproto 6 dport ${port} unreachable`
   await lab.asRoot('workstation', `ip rule add ${rule}`)
   onTestFinished(async () => void (await lab.asRoot('workstation', `ip rule delete ${rule}`)))
   await expect(operate(DEPLOY)).rejects.toThrow('site-superseded')
