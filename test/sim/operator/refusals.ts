@@ -4,6 +4,7 @@ import { supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { GrpcCode } from '../../../src/rpc/service.ts'
 import { brokerErrorOf } from '../../../src/rpc/status.ts'
 import type { Outcome } from './commands.ts'
+import { fileOf, hostsIn } from './edits.ts'
 import { dataIn, writersIn } from './messages.ts'
 import { membersIn } from './replication.ts'
 import { answers, type Host, hostNamed, Violation, type World } from './world.ts'
@@ -44,7 +45,9 @@ export async function withRefusals(
   const hosts = names.split(',').map((name) => hostNamed(world, name))
   const serving = writersIn(world).filter(({ host }) => answers(host) && hosts.includes(host))
   const knownIds = dataIn(world).map(({ clusterId }) => clusterId)
-  const needsNoRescue = /^(deploy|return) /.test(line) && isLedEverywhere(world, hosts)
+  const workspace = world.directories[/^(?:deploy|return) (\S+)/.exec(line)?.[1] ?? '']
+  const asked = workspace && hostsIn(fileOf(workspace)).filter((name) => !names.split(',').includes(name))
+  const needsNoRescue = asked !== undefined && isLedEverywhere(world, asked)
   for (const host of hosts) host.refuses = kinds.split(',')
   const result = await run(line)
   for (const host of hosts) delete host.refuses
@@ -61,11 +64,11 @@ export async function withRefusals(
   return result
 }
 
-/** Whether no failover is begun, and each current cluster has a leader and a follower that can tell the operator so. */
-function isLedEverywhere(world: World, refusing: readonly Host[]): boolean {
+/** Whether no failover is begun, and each current cluster has a leader and a follower on one of the `asked` hosts. */
+function isLedEverywhere(world: World, asked: readonly string[]): boolean {
   const clusterIds = dataIn(world).map(({ clusterId }) => clusterId)
   const witnessed = writersIn(world).flatMap(({ data, followers }) =>
-    followers.some(({ host }) => answers(host) && !refusing.includes(host)) ? data.clusterId : [],
+    followers.some(({ host }) => answers(host) && asked.includes(host.name)) ? data.clusterId : [],
   )
   const isCurrent = (id: string): boolean => !clusterIds.some((other) => supersedes(other, id))
   const isFailingOver = Object.values(world.hosts).some(({ record }) => record?.includes('"failover":'))
