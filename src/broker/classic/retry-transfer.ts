@@ -5,6 +5,7 @@
 import { millis, queueOffset } from '../../base/brand.ts'
 import { isDeleted, nextPresent, skipGap } from '../../base/gaps.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
+import { expectReply } from '../catalog/name-resolver.ts'
 import { dropUnreadableClaims, trimUnreadable } from '../consume/skip-unreadable.ts'
 import { canExpireIn } from '../delivery/verdict.ts'
 import { RETRY_PREFIX } from '../machine/catalog/topics.ts'
@@ -12,15 +13,16 @@ import type { Requeue } from '../machine/classic/classic-commands.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { hasDeadline } from '../machine/consume/consumer.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
+import { encodeCommand } from '../machine/index.ts'
 import type { GroupView } from '../machine/view.ts'
 import { topicOf } from '../queue/stored-field.ts'
-import { type ClassicContext, proposeRequeue } from './classic-context.ts'
+import type { ClassicContext } from './classic-context.ts'
 import { retryMessage } from './retry-message.ts'
 
 const BATCH_MESSAGES_MAX = 256
 const AT_ONCE = millis(0)
 
-/** Moves one bounded batch. True if there was anything to move. */
+/** Moves one bounded batch. True if it has moved anything, and the next batch can follow. */
 export async function transferRetries(context: ClassicContext, group: GroupView): Promise<boolean> {
   const isClassic = group.classic?.isClassic === true
   const commands: Requeue[] = []
@@ -29,7 +31,10 @@ export async function transferRetries(context: ClassicContext, group: GroupView)
     bytes += command.stored.byteLength
     if (commands.push(command) >= BATCH_MESSAGES_MAX || bytes >= MOVED_BYTES_TARGET) break
   }
-  await Promise.all(commands.map((command) => proposeRequeue(context, command)))
+  const applied = await Promise.all(commands.map((command) => context.log.propose(encodeCommand(command))))
+  // A deletion or a reset in progress fences the group. A later round moves the retries that remain.
+  if (applied.some(({ reply }) => reply.type === 'refused' && reply.code === 'BUSY')) return false
+  for (const { reply } of applied) expectReply(reply, 'requeued')
   return commands.length > 0
 }
 

@@ -49,3 +49,7 @@ test('a member goes on when its floor passes damaged records that it is reading 
 test('a retry that was moved for another protocol is no longer kept when the group changes back', async () => {
   expect((await runOne('service', 2034)).failure).toBeNull()
 })
+
+test('a deletion or a reset in progress postpones the transfer of retries, and fails no job', async () => {
+  expect((await runOne('directed', 299)).failure).toBeNull()
+})
