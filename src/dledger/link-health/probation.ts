@@ -135,23 +135,28 @@ export class Probation implements LinkObserver {
   /** Returns the number of peers whose links pass. */
   async #trial(suspect: Suspect, peers: readonly NodeId[]): Promise<number> {
     suspect.isTrialRunning = true
-    const results = await Promise.all(peers.map((peer) => this.#carries(peer, suspect.trialBytes)))
+    const results = await Promise.all(peers.map((peer) => this.#tryLink(peer, suspect.trialBytes)))
     suspect.isTrialRunning = false
+    // The connections of a repaired link return one by one. A trial that finds none has cost nothing, and proves nothing.
+    if (results.every((result) => result === 'unconnected')) {
+      suspect.retryTick = this.#tick + RETRY_TICKS.min
+      return 0
+    }
     suspect.retryTick = this.#tick + suspect.retryTicks
     suspect.retryTicks = Math.min(2 * suspect.retryTicks, RETRY_TICKS.max)
-    return results.filter(Boolean).length
+    return results.filter((result) => result === 'passed').length
   }
 
-  async #carries(peer: NodeId, trialBytes: number): Promise<boolean> {
+  async #tryLink(peer: NodeId, trialBytes: number): Promise<'passed' | 'failed' | 'unconnected'> {
     const { echo, links } = this.#options
     try {
       for (let bytes = ECHO_BYTES_MIN; ; bytes *= ECHO_GROWTH) {
         await echo(peer, Math.min(bytes, trialBytes), ECHO_TICKS * links.tickMs)
-        if (bytes >= trialBytes) return true
+        if (bytes >= trialBytes) return 'passed'
       }
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
-      return false
+      return error.code === 'NO_LEADER' && error.outcome === 'none' ? 'unconnected' : 'failed'
     }
   }
 

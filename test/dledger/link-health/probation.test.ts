@@ -14,6 +14,7 @@ function member(voters = [1, 2, 3]) {
     impaired: new Map<number, number>(),
     recovering: new Set<number>(),
     silent: new Set([1]),
+    unconnected: new Set<number>(),
     echoBytesMax: new Map<number, number>(),
     echoes: [] as string[],
   }
@@ -31,6 +32,7 @@ function member(voters = [1, 2, 3]) {
     leader: () => nodeId(world.leader),
     echo: async (peer, bytes, timeoutMs) => {
       expect(timeoutMs).toBe(1000)
+      if (world.unconnected.has(peer)) throw new BrokerError('NO_LEADER', 'not connected')
       world.echoes.push(`${peer}: ${bytes / KIB}`)
       if (bytes > (world.echoBytesMax.get(peer) ?? Infinity)) throw new BrokerError('TIMEOUT', 'late')
     },
@@ -75,6 +77,15 @@ test('in a uniformly slow group, trials stop early and become rare, until a link
   expect(world.echoes).toHaveLength(2 * 9)
   world.impaired.set(2, 0)
   expect(await run(2)).toMatchObject({ onProbation: [2] })
+})
+
+test('a trial that finds no connection is soon repeated, however often that happens', async () => {
+  const { world, run } = member()
+  world.impaired.set(2, 0)
+  world.unconnected.add(3)
+  expect(await run(40)).toMatchObject({ onProbation: [] })
+  world.unconnected.clear()
+  expect(await run(4)).toMatchObject({ onProbation: [2] })
 })
 
 test('a probation needs a majority of sound links, and is suspended without one', async () => {
