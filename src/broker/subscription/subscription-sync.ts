@@ -29,6 +29,8 @@ import { confirmLevel, SharedSubscriptions, type SubscriptionSource } from './sh
 /** The longest wait of a release round, and of an operator's command. Copying continues afterwards. */
 const ROUND_WAIT_MS = 2_000
 const COMMAND_WAIT_MS = 10_000
+/** How long a deletion waits for a broker group whose last pull has failed. It may have returned since. */
+const FAILED_PEER_WAIT_MS = 250
 /** A shorter hold, as during an election, is reported only if kept data is filling its quota. */
 const REPORT_AFTER_MS = 30_000
 
@@ -140,11 +142,14 @@ export class SubscriptionSync {
   async beforeDeletion(group: string, topic?: string): Promise<void> {
     const { view, log, now } = this.#options
     if (view.level < CREATIONS_LEVEL || this.#isOutdated || !log.leading) return
-    const peers = [...this.#currentPeers()].filter(([, peer]) => peer.failure === '')
-    const from = peers.map(([name]) => name)
-    await (topic === undefined
-      ? this.#pullFrom(from, 'routine', ROUND_WAIT_MS)
-      : this.#pullOne(from, topic, group))
+    const peers = [...this.#currentPeers()]
+    const pull = ++this.#pulls
+    await Promise.all(
+      peers.map(([, peer]) => {
+        const limitMs = peer.failure === '' ? ROUND_WAIT_MS : FAILED_PEER_WAIT_MS
+        return this.#waitFor([topic === undefined ? peer.pull(pull, 'routine') : peer.pullOne(topic, group)], limitMs)
+      }),
+    )
     const topics = peers.length === 0 ? [] : [...view.topics()].filter(({ name }) => name === (topic ?? name))
     for (const { name } of topics) {
       const unseen = peers.flatMap(([, peer]) => peer.listedCreations(name, group))
