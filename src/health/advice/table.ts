@@ -474,7 +474,10 @@ export const TABLE: readonly Row[] = [
     code: 'beyond-canary',
     when: { plan: 'beyond-canary' },
     refuses: DEPLOY,
-    next: () => [option(repeatWithout('canary'))],
+    next: ({ hosts, member }) => [
+      provided('the other hosts are to stay unchanged', systemctl('start', hosts, member && [member.unit]), REPEAT),
+      option(repeatWithout('canary')),
+    ],
   },
   {
     code: 'needs-downtime',

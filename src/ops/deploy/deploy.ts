@@ -28,7 +28,7 @@ import { checkHostsOf } from './release/check-hosts.ts'
 import { admit, failure, type Intent, intentOf, StalledError } from '../situation/admit.ts'
 import { advising } from '../situation/advising.ts'
 import { classifyLeaderless } from '../situation/classify-deployment.ts'
-import { beyondCanary } from '../situation/classify-plan.ts'
+import { beyondCanary, classifyStoppedBeside } from '../situation/classify-plan.ts'
 import { rethrowInvariant } from '../../base/assert.ts'
 
 /** A change of addresses, the start of one site, and the rest. */
@@ -135,7 +135,8 @@ async function diagnose(run: Run, { canary }: Prepared, error: StalledError): Pr
     observed === undefined ? [] : classifyLeaderless(observed, error.message, { hasFailed: true })
   if (canary !== undefined && leaderless.length > 0)
     throw failure(run.intent, error, [beyondCanary('a canary starts only one host')])
-  throw failure(run.intent, error, [error.situation, ...leaderless])
+  const stopped = canary && observed ? classifyStoppedBeside(observed, canary.host) : []
+  throw failure(run.intent, error, [error.situation, ...leaderless, ...stopped])
 }
 
 /** Includes the groups that the plan adopts. A new group gets its cluster id only from the run that founds it. */

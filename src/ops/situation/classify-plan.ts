@@ -7,6 +7,8 @@ import { configMarks, updatesIn } from '../deploy/plan/plan-marks.ts'
 import { stepText } from '../deploy/plan/plan-text.ts'
 import type { Desired, Facts, Step } from '../deploy/plan/steps.ts'
 import { neighborsOf } from '../deployment/host-set.ts'
+import type { Observation } from './observation.ts'
+import { hostsIn, memberOf, placesOf } from './places.ts'
 
 /** The steps that a canary plan may have. The others change a group's members or data, which a later deploy cannot undo. */
 const REVERSIBLE: readonly Step['type'][] = [
@@ -66,6 +68,17 @@ export function classifyCanary(
       `${host} would delete messages for its whole group as soon as it leads, which cannot be undone`,
     )
   return {}
+}
+
+/** For each group, the stopped members that a canary on `host` does not start. */
+export function classifyStoppedBeside({ desired, facts }: Observation, host: string): Situation[] {
+  return desired.deployment.sets.flatMap((set) =>
+    set.groups.flatMap(({ name }): Situation | [] => {
+      const hosts = hostsIn(placesOf(set, name, facts), 'stopped').filter((one) => one !== host)
+      const fact = `${name} has stopped members on ${hosts.join(', ')}, and a canary starts only one host`
+      return hosts.length === 0 ? [] : { plan: { is: 'beyond-canary', fact, hosts, member: memberOf(set, name) } }
+    }),
+  )
 }
 
 function stopsGroup(fact: string, absent: readonly string[]): Situation {

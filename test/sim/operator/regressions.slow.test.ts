@@ -777,6 +777,14 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     ],
   ],
   [
+    'a canary that waits for a stopped member on another host advises its start',
+    'two groups',
+    [
+      'restore conf --from /backups --broker-group g0; power cut before b: stop g0',
+      'in conf raise hours; deploy conf --without-host b --canary',
+    ],
+  ],
+  [
     'a canary that cannot start a majority says so',
     'two sites of 0.3.0',
     [
