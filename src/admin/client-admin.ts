@@ -10,6 +10,7 @@ import { type NodeId, queueOffset } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
+import type { RecentRefusal } from '../auth/recent-refusals.ts'
 import { queueOf } from '../broker/api/catalog.ts'
 import { clientHash } from '../broker/api/delivery.ts'
 import type { Broker } from '../broker/api/lifecycle.ts'
@@ -17,7 +18,6 @@ import type { LiteTaken, MachineView } from '../broker/api/state.ts'
 import type {
   ClientList,
   ConnectedClient,
-  ConsumerRefusal,
   ListClientsRequest,
   VerifyMessageRequest,
   VerifyMessageResponse,
@@ -77,7 +77,7 @@ const RECEIVERS = memberCall(
 const REFUSALS = memberCall(
   'clients/refusals',
   json(z.object({ group: z.string() })),
-  json<readonly ConsumerRefusal[]>(),
+  json<readonly RecentRefusal[]>(),
   LIST_MS_MAX,
   FIELDS_TO_PAYLOAD,
 )
@@ -147,7 +147,7 @@ export interface ClientAdminOptions {
   /** One for each front end that has clients. */
   readonly sources: () => readonly ClientSource[]
   /** What this member has recently refused the consumers of a group. */
-  readonly refusals: (group: string) => readonly ConsumerRefusal[]
+  readonly refusals: (group: string) => readonly RecentRefusal[]
   readonly calls: Calls
   readonly clock: Clock
   readonly logger: Logger
@@ -221,15 +221,19 @@ export class ClientAdmin {
 
   /** The clients of all members that can be reached. */
   async list(request: ListClientsRequest): Promise<ClientList> {
-    const [{ problems, ...list }, refusals] = await Promise.all([
+    const [{ problems, ...list }, recent] = await Promise.all([
       this.#survey(request),
       this.#refusals(request.group),
     ])
+    // A pause has its own finding in a diagnosis. Afterwards its refusals are the only sign of a consumer that has yet to retry.
+    const awaitsRetry =
+      list.clients.length === 0 && this.#options.broker.machine.group(request.group)?.policy.paused !== true
+    const refusals = recent.flatMap(({ isPaused, ...refusal }) => (isPaused && !awaitsRetry ? [] : refusal))
     return { ...list, refusals, warnings: problems.map(({ text }) => text) }
   }
 
   /** A member that is unreachable or runs 1.0.0 reports none. */
-  async #refusals(group: string): Promise<ConsumerRefusal[]> {
+  async #refusals(group: string): Promise<RecentRefusal[]> {
     if (group === '') return []
     const { members, calls } = this.#options
     const answers = members().map((member) =>

@@ -121,9 +121,8 @@ export class AuditLog {
       return
     const { code, message } = error
     const { address } = call
-    // An operator's pause has its own finding in a diagnosis, which ends with the pause.
-    if (!isPaused && subject.type === 'Group' && subject.name !== undefined)
-      this.recent.add(subject.name, { user: user ?? '', address, code, reason: message })
+    if (subject.type === 'Group' && subject.name !== undefined)
+      this.recent.add(subject.name, { user: user ?? '', address, code, reason: message, ...(isPaused && { isPaused }) })
     const resource = resourceText(subject)
     const window = this.#openWindow()
     const key = `${address} ${code} ${resource}`

@@ -9,7 +9,10 @@ const REFUSED_GROUPS_MAX = 1_000
 const REFUSALS_PER_GROUP_MAX = 4
 const REASON_LENGTH_MAX = 512
 
-type Refused = Omit<ConsumerRefusal, 'ageMs'>
+/** `isPaused`: the cause is that an operator has paused the group, or closed the topic for reading. */
+export type RecentRefusal = ConsumerRefusal & { readonly isPaused?: true }
+
+type Refused = Omit<RecentRefusal, 'ageMs'>
 
 export class RecentRefusals {
   readonly #clock: Clock
@@ -32,7 +35,7 @@ export class RecentRefusals {
     if (this.#byGroup.size > REFUSED_GROUPS_MAX) this.#byGroup.delete(oldest)
   }
 
-  of(group: string): ConsumerRefusal[] {
+  of(group: string): RecentRefusal[] {
     return (this.#byGroup.get(group) ?? [])
       .map(({ mono, ...refused }) => ({ ...refused, ageMs: Math.floor(this.#clock.mono() - mono) }))
       .filter(({ ageMs }) => ageMs < REFUSAL_KEPT_MS)

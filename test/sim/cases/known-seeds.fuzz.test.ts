@@ -53,3 +53,15 @@ test('a retry that was moved for another protocol is no longer kept when the gro
 test('a deletion or a reset in progress postpones the transfer of retries, and fails no job', async () => {
   expect((await runOne('directed', 299)).failure).toBeNull()
 })
+
+test('a consumer that a pause has refused is not called absent just after the pause', async () => {
+  expect((await runOne('diagnosis', 49)).failure).toBeNull()
+})
+
+test('a broker group that has just returned does not copy back a consumer group during its deletion', async () => {
+  expect((await runOne('keeping', 4859)).failure).toBeNull()
+})
+
+test('a trial before the redial of a repaired link does not delay the next trial', async () => {
+  expect((await runOne('network', 2063)).failure).toBeNull()
+})
