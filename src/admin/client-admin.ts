@@ -10,7 +10,6 @@ import { type NodeId, queueOffset } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
-import type { RecentRefusal } from '../auth/recent-refusals.ts'
 import { queueOf } from '../broker/api/catalog.ts'
 import { clientHash } from '../broker/api/delivery.ts'
 import type { Broker } from '../broker/api/lifecycle.ts'
@@ -18,6 +17,7 @@ import type { LiteTaken, MachineView } from '../broker/api/state.ts'
 import type {
   ClientList,
   ConnectedClient,
+  ConsumerRefusal,
   ListClientsRequest,
   VerifyMessageRequest,
   VerifyMessageResponse,
@@ -137,6 +137,9 @@ export interface LocalClients {
   /** Notifies a client that it no longer subscribes to a lite topic. */
   unsubscribeLite?(clientId: string, liteTopic: string): void
 }
+
+/** `isPaused` marks a refusal that an operator's pause has caused. */
+type RecentRefusal = ConsumerRefusal & { readonly isPaused?: true }
 
 export type ClientSource = LocalClients | ReplicatedClients
 

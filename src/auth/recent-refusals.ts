@@ -10,7 +10,7 @@ const REFUSALS_PER_GROUP_MAX = 4
 const REASON_LENGTH_MAX = 512
 
 /** `isPaused`: the cause is that an operator has paused the group, or closed the topic for reading. */
-export type RecentRefusal = ConsumerRefusal & { readonly isPaused?: true }
+type RecentRefusal = ConsumerRefusal & { readonly isPaused?: true }
 
 type Refused = Omit<RecentRefusal, 'ageMs'>
 
