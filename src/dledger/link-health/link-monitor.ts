@@ -11,7 +11,7 @@ const PADDING = new Uint8Array(PADDING_BYTES)
 /** The interval of padded keepalives while a link is suspect. More would add to the load of a slow network. */
 export const SUSPECT_PADDING_TICKS = 8
 /** The interval of padded keepalives while no link is suspect, so that an idle group finds a fault before its clients do. */
-const IDLE_PADDING_TICKS = 64
+const IDLE_PADDING_TICKS = 48
 /** A gap of this many ticks between two ticks is a pause of the process, in which peers may close its connections. */
 const PAUSE_TICKS = 3
 const PAUSE_NOTICE_TICKS = 8

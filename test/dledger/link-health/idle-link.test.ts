@@ -97,8 +97,8 @@ const ALL = Array.from({ length: SLOTS }, (_, slot) => slot)
 
 test('an idle link carries one keepalive per tick, and stays sound and connected', () => {
   const { a, b, run } = link(2 * IDLE_TICKS, HEARTBEAT)
-  expect(run(24)).toBe(24)
-  expect(run(640)).toBeLessThanOrEqual(640 + 10)
+  expect(run(12)).toBe(12)
+  expect(run(640)).toBeLessThanOrEqual(640 + 14)
   expect([a.ended(), b.ended(), a.monitor.isSound(PEER), b.monitor.isSound(PEER)]).toEqual([
     [],
     [],
@@ -174,8 +174,10 @@ test.each(PHASES)(
   },
 )
 
-test('an idle link that drops large packets is found by the padding', () => {
-  const { b, block, ticksUntil } = link(2 * IDLE_TICKS, HEARTBEAT)
-  block(ALL, 1000)
-  expect(ticksUntil(() => b.monitor.impairmentOf(PEER) !== undefined)).toBeLessThan(64)
+test('an idle link that drops large packets is found by the padding, whenever the fault begins', () => {
+  for (let ticks = 2 * IDLE_TICKS; ticks < 100; ticks++) {
+    const { b, block, ticksUntil } = link(ticks, HEARTBEAT)
+    block(ALL, 1000)
+    expect(ticksUntil(() => b.monitor.impairmentOf(PEER) !== undefined)).toBeLessThan(64)
+  }
 })
