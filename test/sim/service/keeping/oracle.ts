@@ -167,6 +167,12 @@ export class KeepingOracle {
     return [...owed].filter((one) => one.brokerGroup === brokerGroup && !deferred?.has(one))
   }
 
+  /** Whether a message that the group's filter matches may still be ahead of it, owed or not. */
+  mayAwait(group: string, brokerGroup: string): boolean {
+    const subscription = this.#subscription(group)
+    return [...subscription.ahead].some((one) => one.brokerGroup === brokerGroup && subscription.matches(one))
+  }
+
   /** The consumer group has found nothing more to consume in a broker group. */
   drained(group: string, brokerGroup: string): void {
     const missing = this.owedTo(group, brokerGroup).map(({ key }) => key)

@@ -180,8 +180,10 @@ export class Scene {
       const endMs = this.cluster.nowMs + (this.#mayStall.has(reader) ? FORMER_FILTER_MS : 0)
       for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX;) {
         if ((await this.poll(reader, topic, at, { waitMs: emptyPolls * 300 })) > 0) continue
-        if (topic.owedTo(reader.name, brokerGroup).length === 0) break
-        if (this.cluster.nowMs < endMs) await this.cluster.sleep(FILTER_ROUND_MS)
+        // A message can wait behind one that only the former filter matches, so an empty poll does not prove the end.
+        if (this.cluster.nowMs < endMs && topic.mayAwait(reader.name, brokerGroup))
+          await this.cluster.sleep(FILTER_ROUND_MS)
+        else if (topic.owedTo(reader.name, brokerGroup).length === 0) break
         else emptyPolls++
       }
       topic.drained(reader.name, brokerGroup)
