@@ -36,6 +36,8 @@ const CATCH_UP_MS = 25_000
 const FILTER_ROUND_MS = 5_000
 /** The manual's longest time for which a silent consumer counts, plus a round in each of two broker groups. */
 const FORMER_FILTER_MS = 90_000 + 2 * FILTER_ROUND_MS
+/** The manual's longest time for which the filters of a broker group count in another that cannot reach it. */
+const UNREACHED_FILTER_MS = 600_000
 
 export class Scene {
   readonly cluster: Cluster
@@ -177,7 +179,8 @@ export class Scene {
     for (const at of groups) {
       const brokerGroup = at.cluster.group
       this.cluster.tally.add('reached: kept message drained', topic.owedTo(reader.name, brokerGroup).length)
-      const endMs = this.cluster.nowMs + (this.#mayStall.has(reader) ? FORMER_FILTER_MS : 0)
+      const stallMs = FORMER_FILTER_MS + (this.isWhole ? 0 : UNREACHED_FILTER_MS)
+      const endMs = this.cluster.nowMs + (this.#mayStall.has(reader) ? stallMs : 0)
       for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX;) {
         if ((await this.poll(reader, topic, at, { waitMs: emptyPolls * 300 })) > 0) continue
         // A message can wait behind one that only the former filter matches, so an empty poll does not prove the end.
