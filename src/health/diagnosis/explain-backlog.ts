@@ -169,10 +169,13 @@ async function explainShare(calls: DiagnosisCalls, name: string): Promise<Diagno
         })
     }
   }
-  const held = details
-    .flatMap(({ subscriptions }) => subscriptions)
-    .reduce((sum, { inFlight }) => sum + inFlight, 0)
-  const lag = filters.reduce((sum, { backlog }) => sum + backlog, held)
+  const members = details.flatMap(({ subscriptions }) => subscriptions)
+  const held = members.reduce((sum, { inFlight }) => sum + inFlight, 0)
+  // The sessions are read after the filters. The lag must include the messages that a finding names.
+  const backlogs = filters.map(({ filter, backlog }) =>
+    Math.max(backlog, ...members.flatMap((one) => (one.filter === filter ? one.backlog : []))),
+  )
+  const lag = backlogs.reduce((sum, backlog) => sum + backlog, held)
   const warnings = isPartial ? ['only the filters and sessions with the most lag were examined'] : []
   return { kind: 'share', name, lag, deadLetters: 0, findings: diagnoseMqtt(lag, details), warnings }
 }
