@@ -102,6 +102,10 @@ export class TopicOracle {
     return this.kind === 'fifo' || this.kind === 'lite'
   }
 
+  get lastSentMs(): number {
+    return this.#messages.values().reduce((last, { sentMs }) => Math.max(last, sentMs), 0)
+  }
+
   get hasWaiting(): boolean {
     return this.#waiting.size > 0
   }

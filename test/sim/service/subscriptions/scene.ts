@@ -33,6 +33,7 @@ const FILTER_ROUND_MS = 5200
 /** While the quota is filling, a consumer that has read on for this long without a commit keeps only what follows its last pull. */
 const READ_ON_MS = 10_000
 const FENCE_MS = 300
+const ATTEMPTS_MAX = 1000
 const SALT = 'simulated-inventory'
 
 interface Flood {
@@ -122,7 +123,7 @@ export class Scene {
       name,
       start,
       fifo,
-      attemptsMax: 1000,
+      attemptsMax: ATTEMPTS_MAX,
       ...(isWildcard && { liteWildcard: true }),
     })
     this.consumers.add({ ...settings, createdMs: await this.brokers.timeBetweenSends() })
@@ -142,11 +143,29 @@ export class Scene {
     at: Group,
     start: 'earliest' | 'latest',
   ): Promise<void> {
+    if (start === 'latest') await this.passSecondOfSends(topic)
     await this.brokers.timeBetweenSends()
-    await at.rpc('Admin', 'CreateSubscription', { group, topic: topic.name, start })
+    // A broker group that has missed the deletion, and cannot ask the others, still has the former start.
+    const isStale = this.brokers.apart?.group === at && topic.of(group).lagging.has(nameOf(at))
+    const request = { group, topic: topic.name, start }
+    if (
+      await this.brokers.attempt(
+        at,
+        ['Admin', 'CreateSubscription'],
+        request,
+        isStale ? ['ILLEGAL_OPERATION'] : [],
+      )
+    )
+      return
     const nowMs = await this.brokers.timeBetweenSends()
     topic.created(group, start === 'latest' ? nowMs : 0, this.brokers.missedFrom(at))
     if (start === 'latest') topic.dropped(group)
+  }
+
+  /** A broker group that copies a start finds it by time, and knows the time of a batch only to the second. */
+  async passSecondOfSends(topic: TopicOracle): Promise<void> {
+    const waitMs = 1000 * (Math.floor(topic.lastSentMs / 1000) + 1) - this.cluster.clock.wall()
+    if (waitMs > 0 && topic.holders.length > 1) await this.cluster.sleep(waitMs)
   }
 
   async unsubscribe(consumer: Consumer, topic: TopicOracle, at: Group): Promise<void> {
@@ -165,6 +184,8 @@ export class Scene {
   /** A move of ordered keys is refused while their messages are owed. */
   async extend(topic: TopicOracle, to: Group): Promise<void> {
     const request = { topics: [topic.name], brokerGroups: [nameOf(to)], fenceMs: FENCE_MS }
+    // Below the level of subscriptions, a broadcaster without a recent heartbeat is copied like a stopped reader.
+    await this.#announceBroadcaster()
     await this.#moveKeys('extension', [topic], () =>
       this.brokers.attempt(
         to,
@@ -224,7 +245,12 @@ export class Scene {
     const holders = this.holdersOf(topic)
     // A classic group from an older format level keeps that level's rule until the operator changes it.
     if (consumer.protocol !== 'receive' && this.cluster.settings.faults.has('upgrade'))
-      await this.#admin('UpdateGroup', { name: consumer.name, lossyFilters: false })
+      await this.#admin('UpdateGroup', {
+        name: consumer.name,
+        fifo: topic.kind === 'fifo',
+        attemptsMax: ATTEMPTS_MAX,
+        lossyFilters: false,
+      })
     await clients.drain(consumer, topic, holders)
     subscription.setFilters([old, filter])
     for (const at of holders)

@@ -164,6 +164,7 @@ class Draw {
       clients.poll(consumer, topic, at, { messagesMax: topic.isOrdered ? 1 : 2, acknowledges: false })
     const replace = async (): Promise<void> => {
       await this.#fill(topic)
+      await scene.passSecondOfSends(topic)
       await scene.unsubscribe(consumer, topic, at)
       if (subscription.state === 'absent') await scene.declare(consumer, topic, at, 'latest')
       await this.#fill(topic)
