@@ -122,7 +122,13 @@ export class AuditLog {
     const { code, message } = error
     const { address } = call
     if (subject.type === 'Group' && subject.name !== undefined)
-      this.recent.add(subject.name, { user: user ?? '', address, code, reason: message, ...(isPaused && { isPaused }) })
+      this.recent.add(subject.name, {
+        user: user ?? '',
+        address,
+        code,
+        reason: message,
+        ...(isPaused && { isPaused }),
+      })
     const resource = resourceText(subject)
     const window = this.#openWindow()
     const key = `${address} ${code} ${resource}`

@@ -147,7 +147,10 @@ export class SubscriptionSync {
     await Promise.all(
       peers.map(([, peer]) => {
         const limitMs = peer.failure === '' ? ROUND_WAIT_MS : FAILED_PEER_WAIT_MS
-        return this.#waitFor([topic === undefined ? peer.pull(pull, 'routine') : peer.pullOne(topic, group)], limitMs)
+        return this.#waitFor(
+          [topic === undefined ? peer.pull(pull, 'routine') : peer.pullOne(topic, group)],
+          limitMs,
+        )
       }),
     )
     const topics = peers.length === 0 ? [] : [...view.topics()].filter(({ name }) => name === (topic ?? name))

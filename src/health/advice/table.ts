@@ -475,7 +475,11 @@ export const TABLE: readonly Row[] = [
     when: { plan: 'beyond-canary' },
     refuses: DEPLOY,
     next: ({ hosts, member }) => [
-      provided('the other hosts are to stay unchanged', systemctl('start', hosts, member && [member.unit]), REPEAT),
+      provided(
+        'the other hosts are to stay unchanged',
+        systemctl('start', hosts, member && [member.unit]),
+        REPEAT,
+      ),
       option(repeatWithout('canary')),
     ],
   },

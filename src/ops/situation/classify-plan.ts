@@ -76,7 +76,9 @@ export function classifyStoppedBeside({ desired, facts }: Observation, host: str
     set.groups.flatMap(({ name }): Situation | [] => {
       const hosts = hostsIn(placesOf(set, name, facts), 'stopped').filter((one) => one !== host)
       const fact = `${name} has stopped members on ${hosts.join(', ')}, and a canary starts only one host`
-      return hosts.length === 0 ? [] : { plan: { is: 'beyond-canary', fact, hosts, member: memberOf(set, name) } }
+      return hosts.length === 0
+        ? []
+        : { plan: { is: 'beyond-canary', fact, hosts, member: memberOf(set, name) } }
     }),
   )
 }
