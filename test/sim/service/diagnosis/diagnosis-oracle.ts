@@ -133,8 +133,12 @@ export class DiagnosisOracle {
     const groupCount = this.#cluster.settings.faults.has('secondGroup') ? 2 : 1
     const messages = [...this.#messages.values()]
     if (limits.deliveryRateMax > 0) {
-      const count = this.#deliveryCount(nowMs - RATE_PERIOD_MS)
-      const max = Math.floor((RATE_TOLERANCE * limits.deliveryRateMax * RATE_PERIOD_MS) / 1_000)
+      // A fault can hold a delivery back on its way to the client, so a period that starts within one includes all of it.
+      const startMs = nowMs - RATE_PERIOD_MS
+      const fault = this.#faults.find((one) => overlaps(one, { startMs, endMs: startMs }))
+      const periodMs = nowMs - (fault?.startMs ?? startMs)
+      const count = this.#deliveryCount(nowMs - periodMs)
+      const max = Math.floor((RATE_TOLERANCE * limits.deliveryRateMax * Math.round(periodMs)) / 1_000)
       this.#require(count <= groupCount * max, 'deliveries stay within the rate', { nowMs, count })
       if (count >= max - 2) this.#reach('delivery rate used up')
     }
