@@ -6,9 +6,11 @@ import { replicatedClient } from '../../src/admin/replicated-clients.ts'
 import { amqpClients } from '../../src/frontends/amqp/admin/clients.ts'
 import type { Permission } from '../../src/auth/permission.ts'
 import { grants } from '../../src/auth/policy.ts'
+import { groupSettingsIn } from '../../src/base/attributes/group.ts'
 import { nodeId } from '../../src/base/brand.ts'
 import { entryOf } from '../auth/support/world.ts'
 import { SimEndpoint } from '../support/sim-amqp-endpoint.ts'
+import { groupRequest } from '../support/sim-broker.ts'
 import { testCalls } from '../support/test-calls.ts'
 
 async function start(...more: ClientSource[]) {
@@ -18,19 +20,25 @@ async function start(...more: ClientSource[]) {
   const ownId = nodeId(1)
   const calls = testCalls({ clock, leader: () => ownId })
   const sources = () => [...more, amqpClients(broker.machine, 'group')]
+  const refusals = []
   const admin = new ClientAdmin({
     ownId,
     members: () => [ownId],
     broker,
     sources,
-    refusals: () => [],
+    refusals: () => refusals,
     calls,
     clock,
     logger,
   })
   const session = await amqp.session({ containerId: 'shop' })
   for (const address of ['orders.in', 'payroll']) await session.receiver(address)
-  return { amqp, admin, list: (filters = {}) => amqp.sim.finish(admin.list({ ...ALL_CLIENTS, ...filters })) }
+  return {
+    amqp,
+    admin,
+    refusals,
+    list: (filters = {}) => amqp.sim.finish(admin.list({ ...ALL_CLIENTS, ...filters })),
+  }
 }
 
 test('a JMS consumer is a client of its group, and a browser is not', async () => {
@@ -97,4 +105,16 @@ test('the refusals of a group are gathered from all members that answer', async 
     })
     expect((await sim.finish(admin.list(ALL_CLIENTS))).refusals).toEqual([])
   }
+})
+
+test('the refusal of a pause is listed only after the pause, and only while the group has no client', async () => {
+  const { amqp, refusals, list } = await start()
+  const refusal = { user: '', address: 'h', code: 'FORBIDDEN', reason: 'paused', ageMs: 0 }
+  refusals.push({ ...refusal, isPaused: true })
+  expect((await list({ group: 'JMS_QUEUE_payroll' })).refusals).toEqual([])
+  const { sim } = amqp
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'default', 0, 3)))
+  expect((await list({ group: 'g' })).refusals).toEqual([refusal])
+  await sim.finish(sim.admin.updateGroup({ name: 'g', ...groupSettingsIn({ paused: true }) }))
+  expect((await list({ group: 'g' })).refusals).toEqual([])
 })

@@ -200,12 +200,12 @@ test('each refusal of a consumer is remembered for its group, and AutoCreate let
   expect(at.sim.broker.machine.group('new')).toBeDefined()
 })
 
-test('a pause reaches the audit log, but not the recent refusals, because it has a finding of its own', async () => {
+test('a pause reaches the audit log, and is marked among the recent refusals, because it has a finding of its own', async () => {
   const at = await AccessWorld.start()
   using warn = vi.spyOn(QuietLogger.prototype, 'warn')
   at.user('u', ...SUB)
   await at.sim.finish(at.sim.admin.updateGroup({ name: 'g', ...groupSettingsIn({ paused: true }) }))
   await at.receive('u', 'a', 'g')
   expect(warn.mock.calls).toMatchObject([[{ detail: 'consumer group g is paused' }, 'request refused']])
-  expect(at.control.audit.recent.of('g')).toEqual([])
+  expect(at.control.audit.recent.of('g')).toMatchObject([{ code: 'FORBIDDEN', isPaused: true }])
 })
