@@ -179,15 +179,21 @@ export class Scene {
     for (const at of groups) {
       const brokerGroup = at.cluster.group
       this.cluster.tally.add('reached: kept message drained', topic.owedTo(reader.name, brokerGroup).length)
-      const stallMs = FORMER_FILTER_MS + (this.isWhole ? 0 : UNREACHED_FILTER_MS)
-      const endMs = this.cluster.nowMs + (this.#mayStall.has(reader) ? stallMs : 0)
+      let mayStall = this.#mayStall.has(reader)
+      if (mayStall && !this.isWhole) await this.skip(UNREACHED_FILTER_MS)
+      const endMs = this.cluster.nowMs + (mayStall ? FORMER_FILTER_MS : 0)
       for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX;) {
         if ((await this.poll(reader, topic, at, { waitMs: emptyPolls * 300 })) > 0) continue
-        // A message can wait behind one that only the former filter matches, so an empty poll does not prove the end.
-        if (this.cluster.nowMs < endMs && topic.mayAwait(reader.name, brokerGroup))
-          await this.cluster.sleep(FILTER_ROUND_MS)
-        else if (topic.owedTo(reader.name, brokerGroup).length === 0) break
-        else emptyPolls++
+        if (topic.owedTo(reader.name, brokerGroup).length > 0) {
+          if (this.cluster.nowMs < endMs) await this.cluster.sleep(FILTER_ROUND_MS)
+          else emptyPolls++
+          continue
+        }
+        if (!mayStall || !topic.mayAwait(reader.name, brokerGroup)) break
+        // A message that is not owed can also wait behind one that only the former filter matches.
+        await this.skip(FORMER_FILTER_MS)
+        await this.cluster.sleep(2 * FILTER_ROUND_MS)
+        mayStall = false
       }
       topic.drained(reader.name, brokerGroup)
     }
