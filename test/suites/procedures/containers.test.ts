@@ -194,7 +194,7 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     await startPod('dledger-2', () => configure('dledger-2', joining))
     await passes('dledger-2', member.startupProbe)
     const [replace = ''] = blocksUnder(PAGE, 'A lost volume')
-    const command = matched(replace, / -- (.*)/).replaceAll('$host', matched(replace, /^host=(.*)/))
+    const command = matched(replace, / -- (.*)/).replaceAll('$host', matched(replace, /^host=(.*)/m))
     await exec('dledger-0', command).done
     expect(await exec('dledger-2', healthy).done).toMatch(/healthy/i)
   })
