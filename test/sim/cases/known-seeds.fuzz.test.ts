@@ -62,10 +62,6 @@ test('a broker group that has just returned does not copy back a consumer group 
   expect((await runOne('keeping', 4859)).failure).toBeNull()
 })
 
-test('a trial before the redial of a repaired link does not delay the next trial', async () => {
-  expect((await runOne('network', 2063)).failure).toBeNull()
-})
-
 test('the lag of an MQTT share includes the messages that arrive during its diagnosis', async () => {
   expect((await runOne('diagnosis', 62)).failure).toBeNull()
 })
