@@ -178,7 +178,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'offsets-beside-the-log',
     bug: 'offsets that groups store are not kept with the log and are lost when members start again',
     mutants: changes([
-      'broker/machine/consume/pull-offset-commands.ts',
+      'broker/machine/consume/offsets/pull-offset-commands.ts',
       'stored.storedAt = state.now\n  state.rows.touch(stored)',
       'stored.storedAt = state.now',
     ]),
@@ -278,7 +278,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'young-trimmed',
     bug: 'retention trims delayed messages by when they were sent, not by when they came due',
     mutants: changes([
-      'broker/retention/queue-trimmer.ts',
+      'broker/retention/floor/queue-trimmer.ts',
       'entry.sinceSeconds > 0 ? enqueuedSince',
       'entry.sinceSeconds < 0 ? enqueuedSince',
     ]),

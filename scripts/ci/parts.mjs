@@ -122,7 +122,7 @@ function sharedCampaigns(seed) {
       part('compatibility', 1200, `${LTS} ${VITEST} compatibility`),
       part('upgrade', 1800, `${LTS} ${VITEST} upgrade`),
       part('upgrade-classic', 1800, `${INTEROP} --classic --upgrade --client java4,java5,go`),
-      part('cli-groups', 1800, `CLI_GROUPS=2 ${LTS} ${VITEST} integration $(grep -l cli-cluster.ts test/suites/integration/*.test.ts)`),
+      part('cli-groups', 1800, `CLI_GROUPS=2 ${LTS} ${VITEST} integration $(grep -rl --include=*.test.ts cli-cluster.ts test/suites/integration)`),
       part('jepsen-failovers', 1800, `${JEPSEN} --ci --seed 1 --rate 40 --sites 2 --workload failover --once --nemesis site-failover,site-failover-split,site-failover,site-switch`),
       part('jepsen-stores', 1800, `${JEPSEN} --ci --seed ${seed} --time 180 --rate 100 --workload store,store-elected --once --nemesis ${LEADER_FAULTS},kill-leader,kill-follower,pause-follower,transfer-leader,power-cut-all`),
       part('mqtt', 900, `.ci/with-tools mqtt ${INTEROP} --mqtt --client node,mosquitto,python,java`),

@@ -28,12 +28,12 @@ import {
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_TRANSACTION,
 } from './machine/index.ts'
-import { Acknowledgements } from './consume/acknowledgements.ts'
+import { Acknowledgements } from './consume/settle/acknowledgements.ts'
 import { expectReply, type NameResolver } from './catalog/name-resolver.ts'
 import type { DirectoryWatch } from './groups/directory-watch.ts'
 import type { LiteOperations } from './lite/lite-operations.ts'
 import type { TopicView } from './machine/view.ts'
-import type { Receivers } from './consume/receivers.ts'
+import type { Receivers } from './consume/receive/receivers.ts'
 import { isGroupClosed } from './machine/cluster/route-grace.ts'
 import { requireReadable, requireTypes, requireWritable } from './catalog/topic-rules.ts'
 import { isOtherMessage } from './queue/other-message.ts'

@@ -1,6 +1,6 @@
 /** The contract between a member and a front end. `member/member.ts` has the list of front ends and calls them in order. */
 import type { ClientSource } from '../admin/client-admin.ts'
-import type { MemberFacts } from '../health/status/describe-member.ts'
+import type { MemberFacts } from '../health/status/member/describe-member.ts'
 import type { AccessRules } from '../auth/rule.ts'
 import type { CheckRelay } from '../broker/api/delivery.ts'
 import type { Family } from '../observe/prometheus.ts'

@@ -10,7 +10,7 @@ import { describeError, isSilence } from '../client/errors/error-description.ts'
 import { splitEndpoint } from '../config/config.ts'
 import type { Denial, GroupFacts, MemberFacts } from '../health/status/status-facts.ts'
 import { type Ask, ASK_MS_MAX } from '../health/status/status-gather.ts'
-import { denialOf } from '../health/status/status-security.ts'
+import { denialOf } from '../health/status/verdict/status-security.ts'
 import type { MemberStatus } from '../rpc/generated/admin-types.ts'
 
 export type Probed<Answer> =

@@ -19,8 +19,8 @@ import { answerLookUps, lookUpMethod } from '../../src/core/member-look-ups.ts'
 import type { Calls } from '../../src/routing/calls/calls.ts'
 import { LiteTakeovers } from '../../src/routing/groups/lite-takeovers.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
-import { ManualClock, QuietLogger, settle } from '../support/manual-clock.ts'
-import { leaderCalls, testCalls } from '../support/test-calls.ts'
+import { ManualClock, QuietLogger, settle } from '../support/simulated/manual-clock.ts'
+import { leaderCalls, testCalls } from '../support/simulated/test-calls.ts'
 
 const LARGEST = randomBytes(RAISED_BODY_BYTES_MAX)
 const SMALL = randomBytes(100)

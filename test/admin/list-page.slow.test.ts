@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Place, selectPage } from '../../src/admin/list-page.ts'
-import { countingScheduler } from '../support/scheduler.ts'
+import { countingScheduler } from '../support/simulated/scheduler.ts'
 
 const FIRST = { limit: 0, cursor: '' }
 

@@ -2,8 +2,8 @@ import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { nodeId, type NodeId } from '../../src/base/brand.ts'
 import { MEMBERS_MAX } from '../../src/base/limits.ts'
 import { MemberChanges, type NewMember } from '../../src/admin/member-changes.ts'
-import { QuietLogger } from '../support/manual-clock.ts'
-import { SimGroup, type SimMember } from '../support/sim-group.ts'
+import { QuietLogger } from '../support/simulated/manual-clock.ts'
+import { SimGroup, type SimMember } from '../support/simulated/sim-group.ts'
 
 const SILENT_TICKS = 20
 let group: SimGroup

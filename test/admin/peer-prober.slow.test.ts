@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { peerProber, PROBE_BYTES, serveLinkProbes } from '../../src/admin/link-probe.ts'
 import { Aborter } from '../../src/base/signal.ts'
-import { ManualClock } from '../support/manual-clock.ts'
-import { type Frame, testCalls } from '../support/test-calls.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
+import { type Frame, testCalls } from '../support/simulated/test-calls.ts'
 
 test('a probe sends one large frame in each direction, and only concurrent callers share it', async () => {
   const peer = testCalls({ id: 2 })

@@ -3,7 +3,7 @@ import { createPlacedTopic } from '../../src/admin/placed-topic.ts'
 import type { LogIndex } from '../../src/base/brand.ts'
 import { MESSAGE_TYPE_FIFO } from '../../src/broker/machine/index.ts'
 import { knownGroup } from '../broker/machine/support/cluster.ts'
-import { SimBroker } from '../support/sim-broker.ts'
+import { SimBroker } from '../support/simulated/sim-broker.ts'
 
 const PLACEMENT = { epoch: 1, brokerGroups: ['a', 'b'], nextBrokerGroups: [] }
 let sim: SimBroker

@@ -14,10 +14,10 @@ import type {
   MessagesResponse,
   TraceMessageResponse,
 } from '../../src/rpc/generated/query-types.ts'
-import { type SimAdmin, simAdmin } from '../support/sim-admin.ts'
-import { delayed, message, requestKey, SimBroker } from '../support/sim-broker.ts'
-import { SimFacade } from '../support/sim-facade.ts'
-import { persistent, SimMqtt } from '../support/sim-mqtt.ts'
+import { type SimAdmin, simAdmin } from '../support/simulated/sim-admin.ts'
+import { delayed, message, requestKey, SimBroker } from '../support/simulated/sim-broker.ts'
+import { SimFacade } from '../support/simulated/sim-facade.ts'
+import { persistent, SimMqtt } from '../support/simulated/sim-mqtt.ts'
 import { storedFor } from '../support/stored.ts'
 
 const LARGE = 'x'.repeat(1_500_000)

@@ -9,9 +9,9 @@ import { grants } from '../../src/auth/policy.ts'
 import { groupSettingsIn } from '../../src/base/attributes/group.ts'
 import { nodeId } from '../../src/base/brand.ts'
 import { entryOf } from '../auth/support/world.ts'
-import { SimEndpoint } from '../support/sim-amqp-endpoint.ts'
-import { groupRequest } from '../support/sim-broker.ts'
-import { testCalls } from '../support/test-calls.ts'
+import { SimEndpoint } from '../support/simulated/sim-amqp-endpoint.ts'
+import { groupRequest } from '../support/simulated/sim-broker.ts'
+import { testCalls } from '../support/simulated/test-calls.ts'
 
 async function start(...more: ClientSource[]) {
   const amqp = await SimEndpoint.start()

@@ -9,9 +9,9 @@ import { callsOf } from '../../src/rpc/protos.ts'
 import { World } from '../auth/support/world.ts'
 import { AmqpWorld } from '../broker/support/amqp-world.ts'
 import { numbered, RetentionWorld, type RetentionWorldOptions } from '../broker/support/retention-world.ts'
-import { simAdmin } from '../support/sim-admin.ts'
-import { message, type SimBroker } from '../support/sim-broker.ts'
-import { SimFacade } from '../support/sim-facade.ts'
+import { simAdmin } from '../support/simulated/sim-admin.ts'
+import { message, type SimBroker } from '../support/simulated/sim-broker.ts'
+import { SimFacade } from '../support/simulated/sim-facade.ts'
 
 /** Calls the handlers, past the guard. A request is about group `g` and topic `t` unless it names others. */
 async function callerOf(sim: SimBroker, users = new World({ mode: 'off' })) {

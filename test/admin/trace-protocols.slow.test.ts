@@ -3,9 +3,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { TraceMessageResponse } from '../../src/rpc/generated/query-types.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
 import { AmqpWorld, type Consumer, settleOf, takeOf } from '../broker/support/amqp-world.ts'
-import { type SimAdmin, simAdmin } from '../support/sim-admin.ts'
-import { SimFacade } from '../support/sim-facade.ts'
-import { SimMqtt } from '../support/sim-mqtt.ts'
+import { type SimAdmin, simAdmin } from '../support/simulated/sim-admin.ts'
+import { SimFacade } from '../support/simulated/sim-facade.ts'
+import { SimMqtt } from '../support/simulated/sim-mqtt.ts'
 
 const QUEUE = 'JMS_QUEUE_q'
 let world: AmqpWorld

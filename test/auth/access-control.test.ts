@@ -7,7 +7,7 @@ import { Principal } from '../../src/auth/principal.ts'
 import { AccessRefusal } from '../../src/auth/refusal.ts'
 import { blankSecretFor } from '../../src/base/access/blank-secret.ts'
 import type { CallContext } from '../../src/rpc/service.ts'
-import { ManualClock, settle } from '../support/manual-clock.ts'
+import { ManualClock, settle } from '../support/simulated/manual-clock.ts'
 import { World } from './support/world.ts'
 
 /** The user, or the reason of the refusal, for a call that is not about status. */

@@ -12,7 +12,7 @@ import { SHARED_CALLS_RULES, STANDARD_RULES } from '../../src/member/client-port
 import type { UnaryMethod } from '../../src/rpc/service.ts'
 import { world as facadeWorld } from '../frontends/grpc/support/facade-world.ts'
 import { ADMIN_RULES } from '../support/admin-services.ts'
-import { grpcMember } from '../support/grpc-member.ts'
+import { grpcMember } from '../support/simulated/grpc-member.ts'
 import { DEFINITIONS, type Definition, methodCases } from './support/methods.ts'
 import { World } from './support/world.ts'
 

@@ -26,11 +26,11 @@ import { storeAt } from '../../src/backup/storage/directory-store.ts'
 import { changeBackups } from '../../src/ops/backup/backup-io.ts'
 import { readRestoredStateTime } from '../../src/dledger/membership/restore-record.ts'
 import { readBackup } from '../../src/dledger/snapshot/backup-frames.ts'
-import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
-import { MockBucket, STORES } from '../support/mock-bucket.ts'
-import { bodyText, groupRequest, SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
-import { SimDisk } from '../support/sim-disk.ts'
-import { SimKv } from '../support/sim-kv.ts'
+import { ManualClock, QuietLogger } from '../support/simulated/manual-clock.ts'
+import { MockBucket, STORES } from '../support/simulated/mock-bucket.ts'
+import { bodyText, groupRequest, SimBroker, SMALL_LOG } from '../support/simulated/sim-broker.ts'
+import { SimDisk } from '../support/simulated/sim-disk.ts'
+import { SimKv } from '../support/simulated/sim-kv.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const DAY_MS = 86_400_000

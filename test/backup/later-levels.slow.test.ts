@@ -25,11 +25,11 @@ import { LogStore } from '../../src/dledger/log/log-store.ts'
 import { type BackupFrame, readBackup } from '../../src/dledger/snapshot/backup-frames.ts'
 import { writeBackup } from '../../src/ops/backup/backup-io.ts'
 import { temporaryDirectory } from '../ops/sites/two-sites.ts'
-import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
-import { MockBucket } from '../support/mock-bucket.ts'
-import { SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
-import { SimDisk } from '../support/sim-disk.ts'
-import { SimKv } from '../support/sim-kv.ts'
+import { ManualClock, QuietLogger } from '../support/simulated/manual-clock.ts'
+import { MockBucket } from '../support/simulated/mock-bucket.ts'
+import { SimBroker, SMALL_LOG } from '../support/simulated/sim-broker.ts'
+import { SimDisk } from '../support/simulated/sim-disk.ts'
+import { SimKv } from '../support/simulated/sim-kv.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const IDENTITY = { clusterId: 'old', group: 'g', members: [nodeId(1)] }

@@ -5,9 +5,9 @@ import { MESSAGE_TYPE_NORMAL } from '../../src/broker/machine/index.ts'
 import { NAME_PROPERTY } from '../../src/broker/machine/mqtt/addressed-name.ts'
 import { prepareReaders } from '../../src/broker/restore/resend-readers.ts'
 import { Site } from '../ops/resend/site.ts'
-import { exportOf } from '../support/set-aside.ts'
-import { persistent } from '../support/sim-mqtt.ts'
-import { copyOf } from '../support/sim-resend.ts'
+import { exportOf } from '../support/simulated/set-aside.ts'
+import { persistent } from '../support/simulated/sim-mqtt.ts'
+import { copyOf } from '../support/simulated/sim-resend.ts'
 
 async function owedTo({ sim }: Site): Promise<object[]> {
   await sim.run(1_000, 50)

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { savedPointers } from '../../src/backup/saved-topic.ts'
 import { TOPIC_TYPES } from '../../src/base/attributes/topic.ts'
 import { QUEUE_PAGE_POINTERS } from '../../src/base/limits.ts'
-import { delayed, groupRequest, SimBroker } from '../support/sim-broker.ts'
+import { delayed, groupRequest, SimBroker } from '../support/simulated/sim-broker.ts'
 
 async function start(count: number) {
   const sim = await SimBroker.start()

@@ -20,10 +20,10 @@ import { encodeCommand } from '../../src/broker/machine/index.ts'
 import { NEWEST_LEVEL, SEALED_BACKUPS_LEVEL } from '../../src/broker/machine/levels.ts'
 import { readBackup } from '../../src/dledger/snapshot/backup-frames.ts'
 import { temporaryDirectory } from '../ops/sites/two-sites.ts'
-import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
-import { bodyText, groupRequest, SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
-import { SimDisk } from '../support/sim-disk.ts'
-import { SimKv } from '../support/sim-kv.ts'
+import { ManualClock, QuietLogger } from '../support/simulated/manual-clock.ts'
+import { bodyText, groupRequest, SimBroker, SMALL_LOG } from '../support/simulated/sim-broker.ts'
+import { SimDisk } from '../support/simulated/sim-disk.ts'
+import { SimKv } from '../support/simulated/sim-kv.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const FIXTURE = join(import.meta.dirname, '../formats/sealed-1.dls')

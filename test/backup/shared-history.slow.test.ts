@@ -1,7 +1,7 @@
 /** What proves that a stopped member and a running group share an entry. */
 import { expect, test } from 'vitest'
 import { Site } from '../ops/resend/site.ts'
-import { copyOf } from '../support/sim-resend.ts'
+import { copyOf } from '../support/simulated/sim-resend.ts'
 
 test('a fork with the index and time of a lost entry does not hide it while the logs can be compared', async () => {
   const first = await Site.start()

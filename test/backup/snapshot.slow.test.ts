@@ -12,10 +12,10 @@ import { verifyBackup } from '../../src/backup/backup-verify.ts'
 import { restoreBackup } from '../../src/backup/backup-restore.ts'
 import { saveRunning } from '../../src/backup/backup-online.ts'
 import { saveBackup } from '../../src/backup/backup-save.ts'
-import { QuietLogger, settle } from '../support/manual-clock.ts'
-import { bodyText, groupRequest, message, SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
-import { SimDisk } from '../support/sim-disk.ts'
-import { SimKv } from '../support/sim-kv.ts'
+import { QuietLogger, settle } from '../support/simulated/manual-clock.ts'
+import { bodyText, groupRequest, message, SimBroker, SMALL_LOG } from '../support/simulated/sim-broker.ts'
+import { SimDisk } from '../support/simulated/sim-disk.ts'
+import { SimKv } from '../support/simulated/sim-kv.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const SHAPE = { ...SMALL_LOG, segmentBytes: SEGMENT_BYTES }

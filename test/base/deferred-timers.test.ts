@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { clockWithDeferredTimers } from '../../src/base/deferred-timers.ts'
 import type { Clock } from '../../src/base/ports.ts'
-import { ManualClock } from '../support/manual-clock.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
 
 test('calls in progress share one timer, and leave none behind', () => {
   const manual = new ManualClock()

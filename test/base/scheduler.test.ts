@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { CONNECTIONS, type Owner, Scheduler } from '../../src/base/scheduler.ts'
-import { settle } from '../support/manual-clock.ts'
-import { countingScheduler } from '../support/scheduler.ts'
+import { settle } from '../support/simulated/manual-clock.ts'
+import { countingScheduler } from '../support/simulated/scheduler.ts'
 
 /** A scan of one unit per step. */
 async function scan(scheduler: Scheduler, owner: Owner, steps: number, step?: () => void): Promise<void> {

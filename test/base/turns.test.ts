@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest'
 import { clockInTurns, Turns } from '../../src/base/turns.ts'
-import { ManualClock } from '../support/manual-clock.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
 
 let clock: ManualClock
 let turns: Turns

@@ -7,8 +7,8 @@ import { requireGroupLevel } from '../../src/broker/catalog/policy-update.ts'
 import { SettingsOperations } from '../../src/broker/settings/settings-operations.ts'
 import { encodeCommand } from '../../src/broker/machine/index.ts'
 import { NEWEST_LEVEL, SERVED_LEVEL } from '../../src/broker/machine/levels.ts'
-import { ManualClock } from '../support/manual-clock.ts'
-import { groupRequest, requestKey, SimBroker } from '../support/sim-broker.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
+import { groupRequest, requestKey, SimBroker } from '../support/simulated/sim-broker.ts'
 
 /** A group of whose other members the programs know these levels, or which are away. */
 function others(...levels: readonly (number | undefined)[]): PeerLevels & { known: (number | undefined)[] } {

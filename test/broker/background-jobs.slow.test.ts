@@ -4,7 +4,7 @@ import { InvariantError } from '../../src/base/assert.ts'
 import { nodeId } from '../../src/base/brand.ts'
 import { CONFIG_DEFAULTS } from '../../src/config/config.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../../src/broker/machine/catalog/topics.ts'
-import { delayed, half, SimBroker } from '../support/sim-broker.ts'
+import { delayed, half, SimBroker } from '../support/simulated/sim-broker.ts'
 import { unhandledRejections } from '../support/unhandled-rejections.ts'
 
 /** Starts a broker in which one job calls `fault` on every run. */

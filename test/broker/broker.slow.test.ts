@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { millis } from '../../src/base/brand.ts'
 import type { MessageFilter } from '../../src/broker/filter/message-filter.ts'
 import { ALL_MESSAGES, parseTagFilter } from '../../src/broker/filter/tag-filter.ts'
-import { bodyText, groupRequest, requestKey, SimBroker } from '../support/sim-broker.ts'
+import { bodyText, groupRequest, requestKey, SimBroker } from '../support/simulated/sim-broker.ts'
 
 let sim: SimBroker
 

@@ -13,7 +13,7 @@ import {
 } from '../../src/broker/machine/index.ts'
 import { NEWEST_LEVEL } from '../../src/broker/machine/levels.ts'
 import { TABLE_PAGE } from '../../src/broker/machine/rows/tables.ts'
-import { requestKey, SimBroker } from '../support/sim-broker.ts'
+import { requestKey, SimBroker } from '../support/simulated/sim-broker.ts'
 import { fillQueue, stateOf } from './machine/support/aged.ts'
 import { clientHash } from './machine/support/messages.ts'
 import { Scene } from './machine/support/scene.ts'

@@ -1,6 +1,6 @@
 /** Operators search for these phrases and fields. */
 import { expect, test } from 'vitest'
-import { SimBroker } from '../support/sim-broker.ts'
+import { SimBroker } from '../support/simulated/sim-broker.ts'
 
 test('a change of role is told with its reason', async () => {
   const { logger, broker } = await SimBroker.start()

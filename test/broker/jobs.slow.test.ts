@@ -4,8 +4,8 @@ import { Jobs, type JobScope, REVIEW_MS } from '../../src/broker/jobs.ts'
 import { LeaderJob } from '../../src/broker/leader-job.ts'
 import { MESSAGE_TYPE_TRANSACTION } from '../../src/broker/machine/catalog/topics.ts'
 import { SLOW_ROUND_MS } from '../../src/broker/shared-rounds.ts'
-import { ManualClock, QuietLogger, settle } from '../support/manual-clock.ts'
-import { half, SimBroker } from '../support/sim-broker.ts'
+import { ManualClock, QuietLogger, settle } from '../support/simulated/manual-clock.ts'
+import { half, SimBroker } from '../support/simulated/sim-broker.ts'
 import { NO_EFFECTS } from './machine/support/no-effects.ts'
 
 describe('applied entries', () => {

@@ -5,8 +5,8 @@ import { CONFIG_DEFAULTS } from '../../src/config/config.ts'
 import { BrokerMachine } from '../../src/broker/machine/index.ts'
 import { writeLogBase } from '../../src/dledger/log/log-base.ts'
 import { MetaStore } from '../../src/dledger/log/files/meta-store.ts'
-import { SimBroker } from '../support/sim-broker.ts'
-import { SimKv } from '../support/sim-kv.ts'
+import { SimBroker } from '../support/simulated/sim-broker.ts'
+import { SimKv } from '../support/simulated/sim-kv.ts'
 import { stateOf } from './machine/support/aged.ts'
 
 const SEGMENT_BYTES = 1 << 17

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
 import { COMMAND_HEADER_BYTES } from '../../src/broker/machine/codec/command-encode.ts'
-import { SimBroker } from '../support/sim-broker.ts'
+import { SimBroker } from '../support/simulated/sim-broker.ts'
 
 const SENTENCE = /kind or version that this program does not know: run the newer version that wrote it$/
 

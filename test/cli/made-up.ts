@@ -1,6 +1,6 @@
 /** Made-up members for tests of the judge and of the tables. */
 import type { Problem } from '../../src/base/health/problems.ts'
-import { sentenceFields } from '../../src/health/status/member-problems.ts'
+import { sentenceFields } from '../../src/health/status/member/member-problems.ts'
 import type { MemberFacts } from '../../src/health/status/status-facts.ts'
 import type { MemberStatus } from '../../src/rpc/generated/admin-types.ts'
 

@@ -3,7 +3,7 @@ import { type Command, Help, type Option } from 'commander'
 import { cliProgram } from '../../src/cli/cli-program.ts'
 import { allCommands } from '../../src/cli/run-program.ts'
 import { serverProgram } from '../../src/cli/server-program.ts'
-import { table, withGenerated } from '../support/generated-tables.ts'
+import { table, withGenerated } from '../support/source/generated-tables.ts'
 
 export const REFERENCE_PATH = 'docs/reference/cli.md'
 

@@ -8,7 +8,7 @@ import { AddressBook, parseEndpoints } from '../../src/client/calls/endpoints.ts
 import type { RequestOptions } from '../../src/rpc/client.ts'
 import type { ShareRequest } from '../../src/rpc/generated/calls-types.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
-import { ManualClock, settle } from '../support/manual-clock.ts'
+import { ManualClock, settle } from '../support/simulated/manual-clock.ts'
 
 /** Clients need different numbers, from which replicas derive their sessions. */
 const SEEDS = new Prng(1)

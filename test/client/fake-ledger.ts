@@ -1,7 +1,7 @@
 /** One ledger in memory. It knows no idempotency keys, as if each had expired before its retry. */
 import { BrokerError } from '../../src/base/errors.ts'
 import { LedgerHandle } from '../../src/client/ledger/ledger.ts'
-import { settle } from '../support/manual-clock.ts'
+import { settle } from '../support/simulated/manual-clock.ts'
 import { type Call, dropped, fakeGroup } from './fake-group.ts'
 
 export class FakeLedger {

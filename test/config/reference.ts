@@ -3,7 +3,7 @@ import { BROKER_CONF_DIRECT_KEYS } from '../../src/config/broker-conf.ts'
 import { BROKER_CONF_MEMBER_KEYS } from '../../src/config/broker-conf-members.ts'
 import { type ConfigKey, configKeys } from '../../src/config/config-keys.ts'
 import { brokerSchema, namesrvSchema } from '../../src/config/config-schema.ts'
-import { table, withGenerated } from '../support/generated-tables.ts'
+import { table, withGenerated } from '../support/source/generated-tables.ts'
 import { SETTINGS } from '../../src/base/attributes/settings.ts'
 
 export const REFERENCE_PATH = 'docs/reference/configuration.md'

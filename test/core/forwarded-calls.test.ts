@@ -19,7 +19,7 @@ import {
   sendBytes,
   world as facadeWorld,
 } from '../frontends/grpc/support/facade-world.ts'
-import { grpcMember } from '../support/grpc-member.ts'
+import { grpcMember } from '../support/simulated/grpc-member.ts'
 
 const ANONYMOUS = { user: '', address: '10.0.0.1', proof: '' }
 const ROUTE = routeRequests.encode({ topic: { name: 't' } })

@@ -5,7 +5,7 @@ import { metered } from '../../src/core/metered-methods.ts'
 import { deliveryTimestampItem, statusReply } from '../../src/frontends/grpc/status-reply.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { type CallContext, GrpcCode, GrpcFailure, type Method } from '../../src/rpc/service.ts'
-import { ManualClock } from '../support/manual-clock.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
 import { Page } from '../support/metrics-page.ts'
 
 const MESSAGING = '/apache.rocketmq.v2.MessagingService'

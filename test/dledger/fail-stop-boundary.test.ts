@@ -5,7 +5,7 @@ import { asBrokerError } from '../../src/base/health/defects.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { FailStopBoundary } from '../../src/dledger/fail-stop-boundary.ts'
 import type { DLedgerServer } from '../../src/dledger/server.ts'
-import { command, SimGroup } from '../support/sim-group.ts'
+import { command, SimGroup } from '../support/simulated/sim-group.ts'
 
 const VIOLATIONS: Record<string, (server: DLedgerServer<string>) => unknown> = {
   'a read beyond the log': (server) => server.bytes.read(2 ** 40, 1),

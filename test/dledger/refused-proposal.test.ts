@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { logIndex, term } from '../../src/base/brand.ts'
 import { ENTRY_BYTES_MAX } from '../../src/base/limits.ts'
 import { encodeAppend } from '../../src/dledger/peers/index.ts'
-import { SimGroup } from '../support/sim-group.ts'
+import { SimGroup } from '../support/simulated/sim-group.ts'
 
 test('a proposal in the step that deposes the leader fails with a known outcome', async () => {
   const group = await SimGroup.start(3)

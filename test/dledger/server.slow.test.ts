@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
 import { COMMAND_BYTES_MAX, UNCOMMITTED_BYTES_MAX } from '../../src/base/limits.ts'
 import type { EncodedCommand } from '../../src/dledger/replication/proposals.ts'
-import { command, type SimMember, SimGroup, TINY } from '../support/sim-group.ts'
+import { command, type SimMember, SimGroup, TINY } from '../support/simulated/sim-group.ts'
 
 test('a command is answered after it was applied, on every member the same', async () => {
   const group = await SimGroup.start(3)

@@ -8,7 +8,7 @@ import { field, grpcFrame, numberField } from '../../src/load/frames.ts'
 import { Load, type LoadPlan } from '../../src/load/load.ts'
 import type { ProducePlan } from '../../src/load/producer.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { elapse, steppedClock } from '../support/stepped-clock.ts'
+import { elapse, steppedClock } from '../support/simulated/stepped-clock.ts'
 
 const WAIT = { timeout: 20_000, interval: 5 }
 const PRODUCE: ProducePlan = {

@@ -6,7 +6,7 @@ import { afterAll, expect, test } from 'vitest'
 import type { AuthConfig, BrokerConfig } from '../../src/config/config.ts'
 import { AccessSetup, MemberAccess } from '../../src/member/access.ts'
 import { World } from '../auth/support/world.ts'
-import { QuietLogger } from '../support/manual-clock.ts'
+import { QuietLogger } from '../support/simulated/manual-clock.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'dledger-member-access-'))
 const missing = join(folder, 'missing.yaml')

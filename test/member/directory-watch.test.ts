@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { META_PATH } from '../../src/dledger/log/files/meta-store.ts'
 import { SYNCED_MARK_PATH } from '../../src/dledger/log/files/synced-mark.ts'
 import { directoryWatch } from '../../src/member/directory-watch.ts'
-import { ManualClock } from '../support/manual-clock.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
 
 /** A watch that has recorded the files of a new directory. */
 async function watching() {

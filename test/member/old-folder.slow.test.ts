@@ -19,9 +19,9 @@ import { mqttMessageOf } from '../../src/broker/message/mqtt-message.ts'
 import { restoreBackup } from '../../src/backup/backup-restore.ts'
 import { type MemberStorage, openStorage } from '../../src/member/storage.ts'
 import { storedMessage } from '../broker/machine/support/messages.ts'
-import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
-import { SimDisk } from '../support/sim-disk.ts'
-import { SimKv } from '../support/sim-kv.ts'
+import { ManualClock, QuietLogger } from '../support/simulated/manual-clock.ts'
+import { SimDisk } from '../support/simulated/sim-disk.ts'
+import { SimKv } from '../support/simulated/sim-kv.ts'
 
 const FORMATS = join(import.meta.dirname, '..', 'formats')
 let folder: string

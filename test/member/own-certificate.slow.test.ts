@@ -11,7 +11,7 @@ import { createAuthority, issueCertificate } from '../../src/rpc/tls/authority.t
 import { writeCertificatePair } from '../../src/rpc/tls/pem-files.ts'
 import type { ServerTls } from '../../src/rpc/transport/port-gate.ts'
 import { TlsDirectory } from '../rpc/tls/tls-directory.ts'
-import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../support/simulated/manual-clock.ts'
 
 function configIn(directory: TlsDirectory, keys = ''): BrokerConfig {
   const members = [1, 2].map((id) => ({ id, client: `mq-${id}.example:8081`, peer: `10.0.0.${id}:1` }))

@@ -9,7 +9,7 @@ import { startNameServer } from '../../src/namesrv/server.ts'
 import { keyHashOf, REVOKED_FILE, revokedKeysText } from '../../src/rpc/tls/revoked-keys.ts'
 import { A, B, Net, quiet, until } from '../dledger/peers/harness.ts'
 import { TlsDirectory } from '../rpc/tls/tls-directory.ts'
-import { steppedClock } from '../support/stepped-clock.ts'
+import { steppedClock } from '../support/simulated/stepped-clock.ts'
 import { createPki, memberOf, type TestCredentials } from '../support/test-pki.ts'
 
 /** Starts the other side, which has no list. Returns a function that reports whether the member works with it. */

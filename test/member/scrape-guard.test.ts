@@ -8,7 +8,7 @@ import { SIGN_IN_FAILURES_MAX, SIGN_IN_WINDOW_MS } from '../../src/console/serve
 import { ScrapeGuard } from '../../src/member/scrape-guard.ts'
 import { World } from '../auth/support/world.ts'
 import { temporaryDirectory } from '../ops/sites/two-sites.ts'
-import { QuietLogger } from '../support/manual-clock.ts'
+import { QuietLogger } from '../support/simulated/manual-clock.ts'
 
 const SCRAPER = 'prometheus:secret-of-prometheus'
 

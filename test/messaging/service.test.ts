@@ -4,8 +4,8 @@ import { CONTACT } from '../../src/messaging/clients/client-life.ts'
 import { REQUEST_BYTES_WAITING_MAX } from '../../src/base/limits.ts'
 import { PortCaller } from '../../src/messaging/port-caller.ts'
 import { callContext, world } from '../frontends/grpc/support/facade-world.ts'
-import { grpcFollower, grpcMember } from '../support/grpc-member.ts'
-import { settle } from '../support/manual-clock.ts'
+import { grpcFollower, grpcMember } from '../support/simulated/grpc-member.ts'
+import { settle } from '../support/simulated/manual-clock.ts'
 
 test('the background calls that wait for a leader hold limited memory', async () => {
   const { context, operations } = world()

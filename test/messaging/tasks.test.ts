@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
 import { Tasks } from '../../src/messaging/tasks.ts'
-import { QuietLogger } from '../support/manual-clock.ts'
+import { QuietLogger } from '../support/simulated/manual-clock.ts'
 
 test('work that fails is over all the same, and idle waits for all', async () => {
   const tasks = new Tasks(new QuietLogger())

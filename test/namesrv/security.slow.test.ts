@@ -14,10 +14,10 @@ import type { RegisterRequest } from '../../src/rpc/generated/namesrv-types.ts'
 import type { CallContext } from '../../src/rpc/service.ts'
 import { DETAIL_KEY } from '../../src/rpc/status.ts'
 import { revokedKeysText } from '../../src/rpc/tls/revoked-keys.ts'
-import { ManualClock } from '../support/manual-clock.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
 import { createPki, memberOf, type TestCredentials } from '../support/test-pki.ts'
 import { silentLogger as logger } from './silent-logger.ts'
-import { steppedClock } from '../support/stepped-clock.ts'
+import { steppedClock } from '../support/simulated/stepped-clock.ts'
 
 const clock = steppedClock
 const folder = mkdtempSync(join(tmpdir(), 'dledger-namesrv-'))

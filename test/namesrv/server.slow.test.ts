@@ -7,7 +7,7 @@ import { NameServerClients } from '../../src/namesrv/client.ts'
 import { startNameServer } from '../../src/namesrv/server.ts'
 import { registration } from './made-up.ts'
 import { silentLogger } from './silent-logger.ts'
-import { steppedClock, until } from '../support/stepped-clock.ts'
+import { steppedClock, until } from '../support/simulated/stepped-clock.ts'
 
 test('a broker registers and a tool asks the name server that is alive', async () => {
   const dependencies = { clock: steppedClock, logger: silentLogger }

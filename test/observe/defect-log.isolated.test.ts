@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Logger } from '../../src/base/ports.ts'
 import { DefectLog } from '../../src/observe/defect-log.ts'
-import { ManualClock } from '../support/manual-clock.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
 
 function open() {
   const clock = new ManualClock()

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { Activity } from '../../src/base/tasks/activity.ts'
 import { LoopDelay } from '../../src/observe/loop-delay.ts'
-import { ManualClock } from '../support/manual-clock.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
 
 function setUp() {
   const clock = new ManualClock()

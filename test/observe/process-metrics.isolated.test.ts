@@ -3,7 +3,7 @@ import { Activity } from '../../src/base/tasks/activity.ts'
 import { LoopDelay } from '../../src/observe/loop-delay.ts'
 import { processMetrics } from '../../src/observe/process-metrics.ts'
 import { exposition } from '../../src/observe/prometheus.ts'
-import { ManualClock } from '../support/manual-clock.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
 import { Page } from '../support/metrics-page.ts'
 
 test('process metrics are plausible before the first event loop sample, and repeat no series of the member', async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
-import { judgeCluster } from '../../src/health/status/cluster-verdict.ts'
+import { judgeCluster } from '../../src/health/status/cluster/cluster-verdict.ts'
 import { gather } from '../../src/health/status/status-gather.ts'
 import { sshHosts } from '../../src/ops/hosts/hosts.ts'
 import { probe, probeMember, refusalsIn, SilenceError } from '../../src/ops/probe.ts'

@@ -1,6 +1,6 @@
 /** The harness, the chaos tests and the benchmarks have no import cycles, type imports included. tidy.test.ts checks `src`. */
 import { expect, test } from 'vitest'
-import { cycles, type Graph, importsOf, resolveFrom } from '../support/import-graph.ts'
+import { cycles, type Graph, importsOf, resolveFrom } from '../support/source/import-graph.ts'
 import { filesBelow, textOf } from '../support/tree.ts'
 
 test('no files of harness, jepsen-like and bench form an import cycle', () => {

@@ -1,6 +1,6 @@
 /** Every number in docs/reference/limits.md equals the constant that the comment on its line names. */
 import { expect, test } from 'vitest'
-import { constantOf } from '../support/constants.ts'
+import { constantOf } from '../support/source/constants.ts'
 import { textOf } from '../support/tree.ts'
 
 const SIZES = { KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 }

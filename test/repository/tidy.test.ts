@@ -11,7 +11,7 @@ import {
   type Layers,
   resolveFrom,
   testedFiles,
-} from '../support/import-graph.ts'
+} from '../support/source/import-graph.ts'
 import {
   declaresPurity,
   focusFaults,
@@ -20,7 +20,7 @@ import {
   purityFaults,
   shapeFaults,
   todoFaults,
-} from '../support/source-rules.ts'
+} from '../support/source/source-rules.ts'
 import { filesBelow, has, textOf } from '../support/tree.ts'
 
 const FOUNDATIONS = ['base', 'config', 'store', 'observe', 'rpc']
@@ -166,7 +166,7 @@ const GUARD_USE =
   /\b(?:writeRefusal|requireNoEarlyDelivery|RetainedBudget|SendPacer|MemoryAdmission)\b|\b(?:memory|memoryLimit\.group)\??\.admit\(/g
 /** The guards, the class that asks them, and the files that construct them or pass them to it. */
 const GUARD_OWNERS =
-  /^broker\/(?:write\/|wiring\/(?:retention|log)\.ts|broker-options\.ts|retention\/(?:disk-guard|group-disk-space|send-pacer|retained-budget)\.ts)/
+  /^broker\/(?:write\/|wiring\/(?:retention|log)\.ts|broker-options\.ts|retention\/(?:space\/(?:disk-guard|group-disk-space|send-pacer)|keeping\/retained-budget)\.ts)/
 
 /** The ways to a terminal or a command line. `ops` has the port `Operator` instead. */
 const TERMINAL =
@@ -201,11 +201,14 @@ const ENTRIES = [
 /** Files and folders that no test imports, not even through another file of their layer, and what tests them. */
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['console/browser/', 'test/suites/browser uses the pages in Chromium'],
-  ['cli/dev/fault-script.ts', 'test/suites/integration/dev.test.ts runs the partition scripts'],
+  ['cli/dev/fault-script.ts', 'test/suites/integration/cli/dev.test.ts runs the partition scripts'],
   ['cli/dledger.ts', 'test/suites/host-faults/log-output.test.ts starts its servers'],
-  ['cli/dev/member-program.ts', 'test/suites/integration/dev.test.ts runs its members'],
-  ['client/spool/installed-level.ts', 'test/suites/integration/package-bundled.test.ts opens spools with it'],
-  ['testing/dev-entry.ts', 'test/suites/integration/testing.test.ts starts its broker with it'],
+  ['cli/dev/member-program.ts', 'test/suites/integration/cli/dev.test.ts runs its members'],
+  [
+    'client/spool/installed-level.ts',
+    'test/suites/integration/package/package-bundled.test.ts opens spools with it',
+  ],
+  ['testing/dev-entry.ts', 'test/suites/integration/package/testing.test.ts starts its broker with it'],
   ['messaging/send/sent-by.ts', 'test/frontends/grpc/session/client-commands.test.ts checks with a sender'],
   ['broker/query/sent-message.ts', 'test/frontends/classic/message/stages.slow.test.ts looks up offset ids'],
   ...['admin/home-admin.ts', 'core/holder/holder-families.ts', 'core/holder/home-service.ts'].map(
@@ -237,7 +240,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'frontends/classic/failover/open-floating-address.ts',
     'frontends/classic/features.ts',
     'frontends/classic/front-end.ts',
-    'health/status/member-metrics.ts',
+    'health/status/member/member-metrics.ts',
     'dledger/membership/init-directory.ts',
   ].map((path) => [path, 'test/suites/integration starts whole members'] as const),
 ]
@@ -454,7 +457,7 @@ describe('tests', () => {
 
 describe('loose ends', () => {
   test('open work names its issue', () => {
-    const own = texts.filter((path) => !path.startsWith('test/support/source-rules'))
+    const own = texts.filter((path) => !path.startsWith('test/support/source/source-rules'))
     expect(own.flatMap((path) => todoFaults(path, textOf(path)))).toEqual([])
   })
 

@@ -7,7 +7,7 @@ const READERS: Readonly<Record<string, string>> = {
   'config/json-reader.ts': 'V8',
   'cli/help/option-hint.ts': 'commander',
   'dledger/membership/cluster-lineage.ts': 'stored fences',
-  'health/status/name-server-failures.ts': 'OpenSSL',
+  'health/status/member/name-server-failures.ts': 'OpenSSL',
   'backup/storage/s3-client.ts': 'OpenSSL',
   'client/errors/access-failure.ts': 'OpenSSL and grpc-js',
   'client/errors/error-description.ts': 'Node and grpc-js',

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { DeadlineExceeded, Deadline, dueMonoOf } from '../../src/routing/deadline.ts'
-import { ManualClock } from '../support/manual-clock.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
 
 const never = new Promise<never>(() => undefined)
 

@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from 'vitest'
 import type { LeaderPlace } from '../../src/routing/cluster.ts'
 import { drainClients, drainOnBadLink } from '../../src/routing/drain.ts'
-import { ManualClock, settle } from '../support/manual-clock.ts'
+import { ManualClock, settle } from '../support/simulated/manual-clock.ts'
 
 let stop = new AbortController()
 

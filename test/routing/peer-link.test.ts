@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { parseBrokerConfig } from '../../src/config/config-file.ts'
 import { PeerLink } from '../../src/routing/peer-link.ts'
-import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../support/simulated/manual-clock.ts'
 
 const CONFIG = parseBrokerConfig(
   '{id: 1, data: data, bootstrap: test, members: [{id: 1, client: "127.0.0.1:1", peer: "127.0.0.1:2"}]}',

@@ -5,7 +5,7 @@ import { BrokerError } from '../../src/base/errors.ts'
 import { KnownMembers } from '../../src/dledger/membership/known-members.ts'
 import { PeerRoster } from '../../src/routing/peer-roster.ts'
 import { MEMBERS_CALL } from '../../src/routing/replication-calls.ts'
-import { ManualClock, QuietLogger, settle } from '../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../support/simulated/manual-clock.ts'
 
 const [OWN, PEER, CANDIDATE] = [1, 2, 3].map((id) => ({
   id: nodeId(id),

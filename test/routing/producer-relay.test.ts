@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { nodeId } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { ProducerRelay } from '../../src/routing/producer-relay.ts'
-import { testCalls } from '../support/test-calls.ts'
+import { testCalls } from '../support/simulated/test-calls.ts'
 import type { Calls } from '../../src/routing/calls/calls.ts'
 
 /** Member 1 is local and member 2 is unreachable. Returns the result and the members asked, for each of two checks. */

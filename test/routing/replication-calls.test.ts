@@ -4,7 +4,7 @@ import { broken } from '../../src/base/assert.ts'
 import { logIndex } from '../../src/base/brand.ts'
 import type { Call } from '../../src/routing/calls/call.ts'
 import { FETCH_LOG_CALL, SPACE_CALL, SNAPSHOT_CALL } from '../../src/routing/replication-calls.ts'
-import { testCalls } from '../support/test-calls.ts'
+import { testCalls } from '../support/simulated/test-calls.ts'
 
 /** Makes a call whose handler violates an invariant. */
 async function violate<Request, Reply>(call: Call<Request, Reply>, request: Request): Promise<object> {

@@ -5,7 +5,7 @@ import type { LeaderPlace } from '../../src/routing/cluster.ts'
 import { Deadline } from '../../src/routing/deadline.ts'
 import { Router, type RoutedCall, type RunHere } from '../../src/routing/router.ts'
 import { type CallHead, FakeCluster, headFor } from '../frontends/grpc/support/facade-world.ts'
-import { ManualClock, settle } from '../support/manual-clock.ts'
+import { ManualClock, settle } from '../support/simulated/manual-clock.ts'
 
 const REQUEST = Uint8Array.from([1, 2, 3])
 const REPLY = [Uint8Array.from([9])]

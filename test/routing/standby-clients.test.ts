@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { standbyDismissal } from '../../src/routing/standby-clients.ts'
-import { ManualClock } from '../support/manual-clock.ts'
+import { ManualClock } from '../support/simulated/manual-clock.ts'
 
 test('clients are dismissed once after each demotion, when DNS caches have expired', () => {
   const clock = new ManualClock()

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { bindHost, type HostNetwork, isLoopback, RESOLVE_MS_MAX } from '../../src/rpc/bind-address.ts'
-import { ManualClock, QuietLogger, settle } from '../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../support/simulated/manual-clock.ts'
 
 function machine(hosts: Readonly<Record<string, string>>): HostNetwork {
   return {

@@ -7,7 +7,7 @@ import { loadTransport } from '../../src/rpc/transport/load-transport.ts'
 import { framed } from '../../src/rpc/transport/framing.ts'
 import type { Method } from '../../src/rpc/service.ts'
 import { budgetOf, clock, grpcClient, serve, unary, until } from './support/rpc-world.ts'
-import { elapse } from '../support/stepped-clock.ts'
+import { elapse } from '../support/simulated/stepped-clock.ts'
 
 const SEEDS = [1, 2, 3, 4]
 const ROUNDS = 8

@@ -19,7 +19,7 @@ import { framed } from '../../src/rpc/transport/framing.ts'
 import { loadTransport } from '../../src/rpc/transport/load-transport.ts'
 import type { RpcServer, RpcServerOptions } from '../../src/rpc/transport/server.ts'
 import { budgetOf, clock, Gate, grpcClient, plainSocket, serve, unary, until } from './support/rpc-world.ts'
-import { elapse } from '../support/stepped-clock.ts'
+import { elapse } from '../support/simulated/stepped-clock.ts'
 import { TlsDirectory } from './tls/tls-directory.ts'
 
 const directory = new TlsDirectory()

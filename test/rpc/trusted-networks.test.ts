@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { RECENT_MS } from '../../src/rpc/limits/refusal-log.ts'
 import { TrustedNetworks } from '../../src/rpc/trusted-networks.ts'
-import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../support/simulated/manual-clock.ts'
 
 test.each([
   ['127.9.9.9', true],

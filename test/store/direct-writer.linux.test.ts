@@ -1,4 +1,4 @@
-/** That such writes pass the page cache and last through a power cut shows `test/suites/integration/power-cut.test.ts`. */
+/** That such writes pass the page cache and last through a power cut shows `test/suites/integration/storage/power-cut.test.ts`. */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, open, readdir, readFile, readlink, rm } from 'node:fs/promises'
 import { devNull, tmpdir } from 'node:os'

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Kv } from '../../src/base/ports.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { LevelKv } from '../../src/store/level-kv.ts'
-import { SimKv } from '../support/sim-kv.ts'
+import { SimKv } from '../support/simulated/sim-kv.ts'
 
 let folder = ''
 

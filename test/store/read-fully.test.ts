@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { DiskFile } from '../../src/base/ports.ts'
 import { readFully } from '../../src/store/read-fully.ts'
-import { SimDisk } from '../support/sim-disk.ts'
+import { SimDisk } from '../support/simulated/sim-disk.ts'
 
 /** A file of eight bytes that gives at most three at once. */
 async function miser(): Promise<DiskFile> {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Semaphore } from '../../src/store/semaphore.ts'
-import { settle } from '../support/manual-clock.ts'
+import { settle } from '../support/simulated/manual-clock.ts'
 
 test('no more calls run at once than the limit, and the others follow in order', async () => {
   const semaphore = new Semaphore(2)

@@ -5,7 +5,7 @@ import {
   HANDLE_TEXT_BYTES,
   putReceiptHandle,
   receiptHandleAt,
-} from '../../src/broker/machine/consume/receipt-handle.ts'
+} from '../../src/broker/machine/consume/claims/receipt-handle.ts'
 
 /** Returns 48 characters of base64url, which are opaque to the client. */
 export function encodeReceiptHandle(receipt: Receipt): string {

@@ -1,7 +1,7 @@
 /** Reads lines as `produce --resend` reads a file. */
 import { Readable } from 'node:stream'
 import { type Selection, SortedFile } from '../../src/ops/resend/sorted-file.ts'
-import { SimKv } from './sim-kv.ts'
+import { SimKv } from './simulated/sim-kv.ts'
 
 export function sortedFileOf(
   lines: readonly string[],

@@ -1,5 +1,5 @@
 /** Observes the rejections that would end a member's process. */
-import { settle } from './manual-clock.ts'
+import { settle } from './simulated/manual-clock.ts'
 
 /** Runs `act` and returns the reasons of all promises that were rejected without a handler meanwhile. */
 export async function unhandledRejections(act: () => Promise<void>): Promise<readonly unknown[]> {

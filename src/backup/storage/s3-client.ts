@@ -5,7 +5,7 @@
  * Stores differ, so the client assumes little. It sends `Content-Length`, `Content-MD5` and a signed SHA-256, because
  * Cloudflare R2 needs the length and Alibaba OSS is reported to refuse trailing checksums. It requests no key encoding,
  * and never interprets an ETag. What the comments in this directory say about a store comes from its vendor's documents
- * or from reports of its users. test/support/mock-bucket.ts imitates the stores.
+ * or from reports of its users. test/support/simulated/mock-bucket.ts imitates the stores.
  */
 import { createHash } from 'node:crypto'
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'

@@ -73,7 +73,7 @@ export {
   RETRY_PREFIX,
   TOPIC_TYPE_MIXED,
 } from '../machine/catalog/topics.ts'
-export { retryTopicName } from '../machine/consume/retry-topics.ts'
+export { retryTopicName } from '../machine/consume/dead-letters/retry-topics.ts'
 export { missingOwner, settingChangesFault } from '../machine/settings/change-settings.ts'
 export type { GroupSettings } from '../settings/group-settings.ts'
 export { SettingsOperations, unconfirmed } from '../settings/settings-operations.ts'

@@ -1,8 +1,8 @@
 /** Sending, receiving and acknowledging on the leader, with lite topics and transactions. */
 export { isLimited } from '../delivery/delivery-limits.ts'
-export { claimKeyOf, keyWithGrace } from '../consume/claim-keys.ts'
+export { claimKeyOf, keyWithGrace } from '../consume/receive/claim-keys.ts'
 export { clientHash } from '../consume/client-liveness.ts'
-export type { ClientStarts } from '../consume/client-starts.ts'
+export type { ClientStarts } from '../consume/offsets/client-starts.ts'
 export {
   type ConsumerGroupCopy,
   type ConsumerGroupPeers,
@@ -10,19 +10,19 @@ export {
   PEER_START,
   type PeerCopies,
   type Withdrawal,
-} from '../consume/cluster-start.ts'
-export type { DeadLetters, RedriveRequest } from '../consume/dead-letter-operations.ts'
-export type { DeliveryMask } from '../consume/delivery-mask.ts'
-export { queueBacklog, queueLag } from '../consume/group-lags.ts'
+} from '../consume/offsets/cluster-start.ts'
+export type { DeadLetters, RedriveRequest } from '../consume/settle/dead-letter-operations.ts'
+export type { DeliveryMask } from '../consume/settle/delivery-mask.ts'
+export { queueBacklog, queueLag } from '../consume/offsets/group-lags.ts'
 export { topicsReadBy } from '../machine/subscription/read-topics.ts'
 export type {
   OffsetOperations,
   QueueName,
-} from '../consume/offset-operations.ts'
-export { endsReply, fitsReply } from '../consume/reply-size.ts'
-export { skipMessage } from '../consume/skip-message.ts'
-export { expiresAtOf, TIME_TO_LIVE_PROPERTY, wasSentWithTimeToLive } from '../consume/time-to-live.ts'
-export type { Readiness, Watchers } from '../consume/watchers.ts'
+} from '../consume/offsets/offset-operations.ts'
+export { endsReply, fitsReply } from '../consume/receive/reply-size.ts'
+export { skipMessage } from '../consume/settle/skip-message.ts'
+export { expiresAtOf, TIME_TO_LIVE_PROPERTY, wasSentWithTimeToLive } from '../consume/settle/time-to-live.ts'
+export type { Readiness, Watchers } from '../consume/receive/watchers.ts'
 export { expiryInTopic } from '../delivery/verdict.ts'
 export { UNKNOWN_FILTERS } from '../filter/filter-record.ts'
 export { INHERITED_CLIENT_ID, type RunningFilters } from '../filter/running-filters.ts'
@@ -35,9 +35,13 @@ export type {
 } from '../leader-port.ts'
 export type { LiteOperations, SyncLiteRequest } from '../lite/lite-operations.ts'
 export { LITE_TOPICS_LISTED_MAX } from '../lite/lite-status.ts'
-export { ClaimHeap, type Timed } from '../machine/consume/claim-heap.ts'
-export { attemptOf } from '../machine/consume/delivery-number.ts'
-export { HANDLE_TEXT_BYTES, putReceiptHandle, receiptHandleAt } from '../machine/consume/receipt-handle.ts'
+export { ClaimHeap, type Timed } from '../machine/consume/claims/claim-heap.ts'
+export { attemptOf } from '../machine/consume/claims/delivery-number.ts'
+export {
+  HANDLE_TEXT_BYTES,
+  putReceiptHandle,
+  receiptHandleAt,
+} from '../machine/consume/claims/receipt-handle.ts'
 export { readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/timer/timers.ts'
 export { parseTransactionId } from '../machine/transaction/transaction-id.ts'
 export {

@@ -50,4 +50,4 @@ export type {
   TopicView,
 } from '../machine/view.ts'
 export { resumeMachine, withPageSummaries } from '../resume-machine.ts'
-export { isDefeatedByOtherFiles, LOG_SHARE_MIN } from '../retention/size-limit.ts'
+export { isDefeatedByOtherFiles, LOG_SHARE_MIN } from '../retention/space/size-limit.ts'

@@ -19,7 +19,7 @@ import { type NameSelector, selectByName } from '../../base/text/name-selector.t
 import { checkGroup, checkMillis, checkNewTopic } from '../../base/text/request-rules.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
 import type { CreationTimes } from '../traffic/creation-times.ts'
-import { queueBacklog } from '../consume/group-lags.ts'
+import { queueBacklog } from '../consume/offsets/group-lags.ts'
 import { topicsReadBy } from '../machine/subscription/read-topics.ts'
 import { HeldMessages } from './held-messages.ts'
 import { parentTopicOf } from './lite-binding.ts'

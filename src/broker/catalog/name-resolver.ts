@@ -16,8 +16,8 @@ import {
   type ClusterStart,
   definitionIn,
   type PeerCopies,
-} from '../consume/cluster-start.ts'
-import { type GroupStart, startOffset } from '../consume/group-start.ts'
+} from '../consume/offsets/cluster-start.ts'
+import { type GroupStart, startOffset } from '../consume/offsets/group-start.ts'
 import { topicStart } from '../machine/catalog/topic-start.ts'
 import { MESSAGE_TYPE_LITE } from '../machine/catalog/topics.ts'
 import type { Command, CreateGroup, Reply } from '../machine/commands.ts'
@@ -32,7 +32,7 @@ import {
 } from '../machine/subscription/subscription-commands.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
-import { type GroupDiskSpace, ignoreDiskFull } from '../retention/group-disk-space.ts'
+import { type GroupDiskSpace, ignoreDiskFull } from '../retention/space/group-disk-space.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 import { recordedStartOf, subscriptionStart } from '../subscription/subscription-start.ts'
 import { newGroupFor } from './new-group.ts'

@@ -1,7 +1,7 @@
 /** The parts of a consumer group's lag that cost more than a subtraction: its retries, and its age. */
 import { NO_GAPS, skipGap } from '../../base/gaps.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
-import { attemptOf } from '../machine/consume/delivery-number.ts'
+import { attemptOf } from '../machine/consume/claims/delivery-number.ts'
 import { STORED_HEADER_BYTES, storedAtOf } from '../machine/queue/stored-message.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'

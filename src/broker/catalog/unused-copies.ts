@@ -2,7 +2,7 @@
  * `topic create` puts a topic into every broker group, but AMQP consumers read only the home group. When the first AMQP
  * consumer attaches, the leader deletes the topic's unused copies in other broker groups.
  */
-import type { ConsumerGroupPeers, Withdrawal } from '../consume/cluster-start.ts'
+import type { ConsumerGroupPeers, Withdrawal } from '../consume/offsets/cluster-start.ts'
 import { topicsReadBy } from '../machine/subscription/read-topics.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { MachineView } from '../machine/machine-view.ts'

@@ -1,6 +1,6 @@
 /** The operations for classic clients, and the leader's job that expires leases and transfers retries. */
 import { BrokerError, notLeader } from '../../base/errors.ts'
-import type { QueueName } from '../consume/offset-operations.ts'
+import type { QueueName } from '../consume/offsets/offset-operations.ts'
 import { requireReadable } from '../catalog/topic-rules.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { RecallRequest } from '../leader-port.ts'

@@ -2,7 +2,7 @@
  * The requests and results of `ClassicBroker`, which serves Remoting clients. Nothing here knows the wire format.
  * Minimum, maximum and by-time offsets are `broker.queueReads.queryOffset`, and a reset is `broker.offsetReset.reset`.
  */
-import type { PullRequest, PulledMessage, QueueName } from '../consume/offset-operations.ts'
+import type { PullRequest, PulledMessage, QueueName } from '../consume/offsets/offset-operations.ts'
 import type { ReceivedMessage, ReceiveRequest, SendRequest, SendResult } from '../leader-port.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import type { ClassicMember, ClassicSubscription } from '../machine/classic/classic-commands.ts'

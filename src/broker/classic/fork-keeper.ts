@@ -5,7 +5,7 @@ import { expectReply } from '../catalog/name-resolver.ts'
 import type { BrokerContext } from '../context.ts'
 import { LeaderJob } from '../leader-job.ts'
 import { STALE_OFFSETS_MS } from '../machine/classic/subscriptions.ts'
-import type { Fork } from '../machine/consume/fork-table.ts'
+import type { Fork } from '../machine/consume/claims/fork-table.ts'
 import { encodeCommand } from '../machine/index.ts'
 import type { LocalFork } from './forks.ts'
 

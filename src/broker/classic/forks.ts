@@ -4,7 +4,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Disk } from '../../base/ports.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
 import { type Failover, readFailovers } from '../../dledger/membership/failover-history.ts'
-import type { Fork } from '../machine/consume/fork-table.ts'
+import type { Fork } from '../machine/consume/claims/fork-table.ts'
 import { readRestorePoint } from './restore-point.ts'
 
 /** A fork as a founder of the successor cluster finds it in its data directory. */

@@ -1,7 +1,7 @@
 /** Combines the start of a consumer group (`group-start.ts`) with the `consumeFromWhere` of its pulling clients. */
 import { type QueueOffset, queueOffset } from '../../base/brand.ts'
-import { clientStartsOf } from '../consume/client-starts.ts'
-import { startOffset } from '../consume/group-start.ts'
+import { clientStartsOf } from '../consume/offsets/client-starts.ts'
+import { startOffset } from '../consume/offsets/group-start.ts'
 import { topicStart } from '../machine/catalog/topic-start.ts'
 import { isRetryTopic } from '../machine/catalog/topics.ts'
 import type { QueueView, TopicView } from '../machine/view.ts'

@@ -2,7 +2,7 @@
 import { ownedClientId } from '../../base/access/client-id.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { checkClientId } from '../../base/text/request-rules.ts'
-import type { QueueName } from '../consume/offset-operations.ts'
+import type { QueueName } from '../consume/offsets/offset-operations.ts'
 import type { LeaseTerms } from '../lease/leases.ts'
 import { CLASSIC_LOCKS_MAX } from '../machine/classic/classic-group.ts'
 import type { QueueNumber } from '../machine/commands.ts'

@@ -4,7 +4,7 @@
  * was first sent back, or 0 if that is not known.
  */
 import { BrokerError } from '../../base/errors.ts'
-import { timeToLiveStartOf } from '../consume/time-to-live.ts'
+import { timeToLiveStartOf } from '../consume/settle/time-to-live.ts'
 import { MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
 import {
   readStoredHeader,

@@ -1,6 +1,6 @@
 /** The messages that a planner has chosen for one receiver, and the data that it lacks. */
 import type { QueueOffset } from '../../base/brand.ts'
-import { endsReply, fitsReply } from '../consume/reply-size.ts'
+import { endsReply, fitsReply } from '../consume/receive/reply-size.ts'
 import type { MessageFilter } from '../filter/message-filter.ts'
 import type { ClaimInOrder, ClaimPart, NextMessage, Pointer, QueueNumber } from '../machine/commands.ts'
 

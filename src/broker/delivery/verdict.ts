@@ -1,5 +1,5 @@
 /** The verdict on a message that has been read for a consumer, in every protocol that reads queues. Pure. */
-import { expiresAtOf } from '../consume/time-to-live.ts'
+import { expiresAtOf } from '../consume/settle/time-to-live.ts'
 import { isDeadLetterTopic, isRetryTopic } from '../machine/catalog/topics.ts'
 import type { Pointer, QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'

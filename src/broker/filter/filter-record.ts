@@ -15,7 +15,7 @@ import {
   NO_FILTER,
 } from '../machine/subscription/subscription-commands.ts'
 import type { GroupView } from '../machine/view.ts'
-import { ignoreDiskFull } from '../retention/group-disk-space.ts'
+import { ignoreDiskFull } from '../retention/space/group-disk-space.ts'
 import type { MessageFilter } from './message-filter.ts'
 import { parseFilter, parseSubscription } from './parse-filter.ts'
 import type { RunningFilters } from './running-filters.ts'

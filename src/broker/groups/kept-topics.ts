@@ -6,8 +6,8 @@ import type { BrokerContext } from '../context.ts'
 import { owedIn } from '../machine/retention/owed.ts'
 import { releasedAmong } from '../machine/retention/unowned.ts'
 import { entryTimeOf } from '../queue/offset-by-time.ts'
-import type { Keepers } from '../retention/keepers.ts'
-import type { KeptMessages } from '../retention/kept-messages.ts'
+import type { Keepers } from '../retention/keeping/keepers.ts'
+import type { KeptMessages } from '../retention/keeping/kept-messages.ts'
 
 export interface KeptSource extends Pick<BrokerContext, 'view' | 'reader'> {
   readonly kept: KeptMessages

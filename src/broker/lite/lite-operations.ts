@@ -6,7 +6,7 @@ import { LITE_SUBSCRIPTION_SLACK } from '../../base/limits.ts'
 import type { BrokerContext } from '../context.ts'
 import { clientHash } from '../consume/client-liveness.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
-import { type GroupStart, startOffset } from '../consume/group-start.ts'
+import { type GroupStart, startOffset } from '../consume/offsets/group-start.ts'
 import { topicStart } from '../machine/catalog/topic-start.ts'
 import type {
   Command,
@@ -23,8 +23,8 @@ import type { LiteAction, LiteStart, SyncLite } from '../machine/lite/lite-comma
 import { firstKept } from '../machine/retention/keeping.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
-import type { Receivers } from '../consume/receivers.ts'
-import { ignoreDiskFull } from '../retention/group-disk-space.ts'
+import type { Receivers } from '../consume/receive/receivers.ts'
+import { ignoreDiskFull } from '../retention/space/group-disk-space.ts'
 import { requireLiteMemory } from '../memory-budgets.ts'
 
 /** Attempts of a command whose lite topics are deleted between the lookup and `apply`. */

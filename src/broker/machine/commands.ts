@@ -31,7 +31,7 @@ import type { BarredReader, EndStranded, ReleaseKept, TrimmedQueue } from './ret
 import type { Compact, PassFloor } from './retention/compaction.ts'
 import type { SetLeases } from './lease/leases.ts'
 import type { NoteRecalls, Resend, Resent } from './resend/resend-commands.ts'
-import type { SetForks } from './consume/fork-table.ts'
+import type { SetForks } from './consume/claims/fork-table.ts'
 import type { SetNameValue } from './names/name-values.ts'
 import type { AppendStaged, Staged, StageMessages } from './queue/staged-codec.ts'
 import type { ChangeSettings } from './settings/settings-codec.ts'

@@ -12,7 +12,7 @@ import {
 } from '../../base/encoding/layout.ts'
 import type { CommandTable } from './codec/declaration.ts'
 import { REQUEST } from './codec/fields.ts'
-import { FORKS } from './consume/fork-table.ts'
+import { FORKS } from './consume/claims/fork-table.ts'
 import { traceNoteRepeats } from './dedupe/dedupe-trace.ts'
 import { keepUnordered } from './fifo/legacy-upgrade.ts'
 import { releaseUnadmitted } from './retention/legacy-upgrade.ts'

@@ -3,7 +3,7 @@ import { utf8, Writer } from '../../base/bytes.ts'
 import { WireReader } from '../../base/encoding/wire.ts'
 import { MQTT_PROPERTIES_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import { DISALLOWED_CHARACTER } from '../../base/mqtt/names.ts'
-import { expiresAtOf, TIME_TO_LIVE_PROPERTY } from '../consume/time-to-live.ts'
+import { expiresAtOf, TIME_TO_LIVE_PROPERTY } from '../consume/settle/time-to-live.ts'
 import {
   addressedName,
   DISPATCH_PROPERTY,

@@ -1,6 +1,6 @@
 /** The header and properties that AMQP consumers and selectors see of a message of another protocol. */
 import type { Value } from '../../base/amqp/types.ts'
-import { expiresAtOf } from '../consume/time-to-live.ts'
+import { expiresAtOf } from '../consume/settle/time-to-live.ts'
 import { MessageProperties } from '../filter/sql/message-properties.ts'
 import { MESSAGE_TYPE_PRIORITY } from '../machine/catalog/topics.ts'
 import { userPropertiesOf } from '../machine/mqtt/addressed-name.ts'

@@ -15,7 +15,7 @@ import {
   NAME_BYTES_MAX,
 } from '../../base/limits.ts'
 import { smallBytes } from '../../base/memory/small-bytes.ts'
-import { TIME_TO_LIVE_PROPERTY } from '../consume/time-to-live.ts'
+import { TIME_TO_LIVE_PROPERTY } from '../consume/settle/time-to-live.ts'
 import { tagHash } from '../filter/tag-filter.ts'
 import {
   MESSAGE_TYPE_DELAY,

@@ -1,6 +1,6 @@
 /** The field numbers of a stored message, and the rule for the properties that MQTT and AMQP copy into it. Pure. */
 import { utf8 } from '../../base/bytes.ts'
-import { TIME_TO_LIVE_PROPERTY } from '../consume/time-to-live.ts'
+import { TIME_TO_LIVE_PROPERTY } from '../consume/settle/time-to-live.ts'
 import { isReservedKey } from './reserved-keys.ts'
 
 /** Fields of `apache.rocketmq.v2.Message`. */

@@ -11,7 +11,7 @@ import { BYTES, decoded, encoded, FLAG, NUMBER, optional, struct, TEXT } from '.
 import { WireReader } from '../../base/encoding/wire.ts'
 import { WireWriter, writeMillis } from '../../base/encoding/wire-writer.ts'
 import { MESSAGE_PROPERTIES_COUNT_MAX } from '../../base/limits.ts'
-import { TIME_TO_LIVE_PROPERTY } from '../consume/time-to-live.ts'
+import { TIME_TO_LIVE_PROPERTY } from '../consume/settle/time-to-live.ts'
 import { tagHash } from '../filter/tag-filter.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_NORMAL, MESSAGE_TYPE_PRIORITY } from '../machine/catalog/topics.ts'
 import { NAME_PROPERTY } from '../machine/mqtt/addressed-name.ts'

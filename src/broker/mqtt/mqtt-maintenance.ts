@@ -15,7 +15,7 @@ import type { Session } from '../machine/mqtt/mqtt-rows.ts'
 import type { Step } from '../machine/mqtt/operations.ts'
 import { dueOf } from '../machine/mqtt/sessions.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
-import { QUEUES_PER_COMMAND } from '../retention/queue-trimmer.ts'
+import { QUEUES_PER_COMMAND } from '../retention/floor/queue-trimmer.ts'
 
 const ROUND_EVERY_MS = 500
 /** Retained messages and filter queues are visited once in each period of this length. */

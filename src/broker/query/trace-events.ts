@@ -7,7 +7,7 @@ import { unreachable } from '../../base/assert.ts'
 import { reconsumeTimesOf } from '../classic/retry-message.ts'
 import type { Settlement } from '../machine/amqp/operations.ts'
 import type { GroupId } from '../machine/commands.ts'
-import { attemptOf } from '../machine/consume/delivery-number.ts'
+import { attemptOf } from '../machine/consume/claims/delivery-number.ts'
 import { hex, type TimedStep } from './trace-steps.ts'
 
 /** The events in the history of a message. */

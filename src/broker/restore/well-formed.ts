@@ -2,7 +2,7 @@
 import { crc32 } from '../../base/crc32.ts'
 import { timestampMs, WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { expiresAtOf } from '../consume/time-to-live.ts'
+import { expiresAtOf } from '../consume/settle/time-to-live.ts'
 import { MESSAGE_TYPE_NORMAL, MESSAGE_TYPE_PRIORITY } from '../machine/catalog/topics.ts'
 import type { StoredHeader } from '../machine/queue/stored-message.ts'
 import { selectorFieldsOf } from '../message/amqp-fields.ts'

@@ -2,7 +2,7 @@
 import { RETENTION_KINDS } from '../../base/attributes/topic.ts'
 import type { BrokerContext } from '../context.ts'
 import { encodeCommand } from '../machine/codec/command-encode.ts'
-import type { LatePointers } from './late-pointers.ts'
+import type { LatePointers } from './floor/late-pointers.ts'
 import { retentionKindOf } from './retention-kinds.ts'
 
 const TOPICS_PER_ROUND = 1_024

@@ -11,7 +11,7 @@ import { encodeCommand } from '../machine/index.ts'
 import type { QueueView, TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { pendingTimers } from '../timer/timer-mover.ts'
-import { QUEUES_PER_COMMAND } from './queue-trimmer.ts'
+import { QUEUES_PER_COMMAND } from './floor/queue-trimmer.ts'
 
 const TIMERS_PER_COMMAND = 512
 

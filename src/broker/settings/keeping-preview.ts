@@ -12,10 +12,10 @@ import { owedIn } from '../machine/retention/owed.ts'
 import { releasedAmong } from '../machine/retention/unowned.ts'
 import type { QueueView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
-import type { Keepers } from '../retention/keepers.ts'
-import type { KeptMessages } from '../retention/kept-messages.ts'
+import type { Keepers } from '../retention/keeping/keepers.ts'
+import type { KeptMessages } from '../retention/keeping/kept-messages.ts'
 import { retentionKindOf } from '../retention/retention-kinds.ts'
-import type { QuotaOwner } from '../retention/quota-account.ts'
+import type { QuotaOwner } from '../retention/keeping/quota-account.ts'
 
 /** The attributes of a topic that decide what it keeps. An absent one stays as it is. */
 export interface TopicKeeping {

@@ -1,6 +1,6 @@
 /** Counts for whom a topic keeps its messages: for present readers, or for a first one. Reads only memory. */
 import { clipped, isInGap } from '../../base/gaps.ts'
-import { queueBacklog } from '../consume/group-lags.ts'
+import { queueBacklog } from '../consume/offsets/group-lags.ts'
 import { owedByQueue } from '../groups/backlog.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicId } from '../machine/primitives.ts'

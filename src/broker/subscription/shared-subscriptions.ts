@@ -2,7 +2,12 @@
 import { createHash } from 'node:crypto'
 import { BrokerError, notLeader } from '../../base/errors.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
-import { definitionOf, isAutomaticCopy, type PeerStart, startForPeer } from '../consume/cluster-start.ts'
+import {
+  definitionOf,
+  isAutomaticCopy,
+  type PeerStart,
+  startForPeer,
+} from '../consume/offsets/cluster-start.ts'
 import type { BrokerContext } from '../context.ts'
 import type { FilterReport } from '../filter/peer-filters.ts'
 import type { CreateGroup } from '../machine/commands.ts'

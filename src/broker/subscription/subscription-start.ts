@@ -7,8 +7,8 @@ import {
   isUnknownStart,
   readingMsOf,
   startFromPeer,
-} from '../consume/cluster-start.ts'
-import type { GroupStart } from '../consume/group-start.ts'
+} from '../consume/offsets/cluster-start.ts'
+import type { GroupStart } from '../consume/offsets/group-start.ts'
 import { isRetryTopic } from '../machine/catalog/topics.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { SubscriptionStart } from '../machine/subscription/subscription-commands.ts'

@@ -1,7 +1,7 @@
 /** Describes a subscription from the replicated state, on any member. */
 import { presentCount, rangesOutside } from '../../base/gaps.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
-import { queueBacklog } from '../consume/group-lags.ts'
+import { queueBacklog } from '../consume/offsets/group-lags.ts'
 import { WILDCARD_FEED } from '../machine/amqp/amqp-rows.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { Keeping } from '../machine/retention/keeping.ts'

@@ -14,7 +14,7 @@ import {
 } from '../machine/subscription/subscription-commands.ts'
 import type { SubscriptionView } from '../machine/subscription/subscriptions.ts'
 import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
-import { ignoreDiskFull } from '../retention/group-disk-space.ts'
+import { ignoreDiskFull } from '../retention/space/group-disk-space.ts'
 
 /** An empty poll is recorded this often. `apply` records the uses that move a position. */
 const IDLE_USE_MS = 3_600_000

@@ -6,7 +6,7 @@
 import { millis } from '../../base/brand.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import type { BrokerContext } from '../context.ts'
-import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
+import type { GroupDiskSpace } from '../retention/space/group-disk-space.ts'
 import type { LeaderClock } from '../clock/leader-clock.ts'
 import type { Timer } from '../machine/commands.ts'
 import { encodeCommand, readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/index.ts'

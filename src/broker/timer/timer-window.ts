@@ -1,6 +1,6 @@
 /** The leader's in-memory window over the timer table: the timers that are due next. Pure. */
 import type { Millis } from '../../base/brand.ts'
-import { ClaimHeap } from '../machine/consume/claim-heap.ts'
+import { ClaimHeap } from '../machine/consume/claims/claim-heap.ts'
 import type { Timer, TimerName } from '../machine/commands.ts'
 
 /** The window shrinks to this size when it reaches twice as many. */

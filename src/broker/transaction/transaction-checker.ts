@@ -6,7 +6,7 @@
  */
 import { millis, type Millis } from '../../base/brand.ts'
 import type { BrokerContext } from '../context.ts'
-import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
+import type { GroupDiskSpace } from '../retention/space/group-disk-space.ts'
 import type { TopicId } from '../machine/commands.ts'
 import { encodeCommand, encodeTransactionId } from '../machine/index.ts'
 import type { TransactionCheck, TransactionNumber } from '../machine/transaction/transaction-commands.ts'

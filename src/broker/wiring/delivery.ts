@@ -1,8 +1,8 @@
 /** Builds the parts of a broker that hand messages to waiting consumers, and that act when a deadline or timer is due. */
 import { GroupProtocols } from '../classic/group-protocols.ts'
 import { ClientLiveness } from '../consume/client-liveness.ts'
-import { DeadlineDriver } from '../consume/deadline-driver.ts'
-import { Receivers } from '../consume/receivers.ts'
+import { DeadlineDriver } from '../consume/settle/deadline-driver.ts'
+import { Receivers } from '../consume/receive/receivers.ts'
 import { DeliveryLimits } from '../delivery/delivery-limits.ts'
 import { TimerDriver } from '../timer/timer-driver.ts'
 import { TimerMetrics } from '../timer/timer-metrics.ts'

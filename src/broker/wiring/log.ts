@@ -12,10 +12,10 @@ import type { Reply } from '../machine/commands.ts'
 import { isAddressedSend, sentTopicId } from '../machine/dedupe/send-command.ts'
 import { isCopy, isMessageTraffic, isOfPart, sentCount } from '../machine/index.ts'
 import { catalogRefusal } from '../memory-budgets.ts'
-import { checkpointSpareBytes, type DiskGuard } from '../retention/disk-guard.ts'
-import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
+import { checkpointSpareBytes, type DiskGuard } from '../retention/space/disk-guard.ts'
+import type { GroupDiskSpace } from '../retention/space/group-disk-space.ts'
 import type { Retention } from '../retention/retention.ts'
-import type { SendPacer } from '../retention/send-pacer.ts'
+import type { SendPacer } from '../retention/space/send-pacer.ts'
 import type { Admission } from '../write/admission.ts'
 
 /** The parts that the log consults. They are built on the log, so it reads them only once it runs. */

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { gzipSync } from 'node:zlib'
 import type { Command } from 'commander'
-import { judgeCluster } from '../../health/status/cluster-verdict.ts'
+import { judgeCluster } from '../../health/status/cluster/cluster-verdict.ts'
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { gather } from '../../health/status/status-gather.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'

@@ -1,5 +1,5 @@
 /** `site status`: the active site, the standbys and their recovery point in every broker group. */
-import { judgeCluster } from '../../health/status/cluster-verdict.ts'
+import { judgeCluster } from '../../health/status/cluster/cluster-verdict.ts'
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { gather } from '../../health/status/status-gather.ts'
 import { RealClock } from '../../store/real-clock.ts'

@@ -8,7 +8,7 @@ import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/c
 import { openStatusClient } from '../../ops/clients/status-client.ts'
 import { gather } from '../../health/status/status-gather.ts'
 import { type GroupVerdict, type Verdict, worstOf } from '../../health/status/status-facts.ts'
-import { judgeCluster } from '../../health/status/cluster-verdict.ts'
+import { judgeCluster } from '../../health/status/cluster/cluster-verdict.ts'
 import { statusJson, statusText } from './status-render.ts'
 import { CLEAR_SCREEN, dim, note, paintVerdict, say, terminalWidth } from '../output/terminal.ts'
 

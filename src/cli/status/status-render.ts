@@ -2,7 +2,7 @@
 import { bytesText, countText, durationText } from '../../ops/format.ts'
 import { escapeLineBreaks } from '../output/control-characters.ts'
 import { retentionLines } from '../output/retention-text.ts'
-import { lacksClassicFailover } from '../../health/status/classic-failover.ts'
+import { lacksClassicFailover } from '../../health/status/member/classic-failover.ts'
 import {
   committedBy,
   type GroupVerdict,
@@ -16,7 +16,7 @@ import { setAsideLines } from './set-aside-text.ts'
 import { type Subject, troubledSubjects } from './status-subjects.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { secondsText } from '../../health/findings/standby-declarations.ts'
-import { quorumOf } from '../../health/status/status-quorum.ts'
+import { quorumOf } from '../../health/status/verdict/status-quorum.ts'
 
 const DIGEST_DIGITS = 8
 const CELLS_BEFORE_ERROR = 3

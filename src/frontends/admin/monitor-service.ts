@@ -9,7 +9,7 @@ import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { MonitorCalls } from '../../rpc/generated/monitor-types.ts'
 import type { CallContext } from '../../rpc/service.ts'
 import type { Monitor } from '../../health/monitor/monitor.ts'
-import { visibleStatus } from '../../health/status/status-visibility.ts'
+import { visibleStatus } from '../../health/status/member/status-visibility.ts'
 
 const STATUS = {
   requires: () => [onCluster('Get')],

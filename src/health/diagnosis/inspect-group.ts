@@ -24,7 +24,7 @@ import type {
   RetriedMessage,
 } from '../../rpc/generated/admin-types.ts'
 import { receiversOf } from '../../admin/client-admin.ts'
-import { filterWaitIn } from '../status/filter-waits.ts'
+import { filterWaitIn } from '../status/member/filter-waits.ts'
 
 const QUEUES_MAX = 256
 const SCAN = 'group inspections'

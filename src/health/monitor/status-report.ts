@@ -7,7 +7,7 @@ import type {
   StatusFinding,
 } from '../../rpc/generated/monitor-types.ts'
 import type { ReportedFinding } from '../findings/finding.ts'
-import { judgeCluster } from '../status/cluster-verdict.ts'
+import { judgeCluster } from '../status/cluster/cluster-verdict.ts'
 import {
   committedBy,
   type GroupFacts,

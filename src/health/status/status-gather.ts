@@ -7,9 +7,9 @@ import { describeError, isSilence } from '../../client/errors/error-description.
 import { rootOf, supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { BrokerGroup } from '../../rpc/generated/namesrv-types.ts'
-import { withoutRemoved } from './removed-groups.ts'
+import { withoutRemoved } from './cluster/removed-groups.ts'
 import type { Denial, GroupFacts, MemberFacts } from './status-facts.ts'
-import { denialOf } from './status-security.ts'
+import { denialOf } from './verdict/status-security.ts'
 
 export const ASK_MS_MAX = 1_500
 /**

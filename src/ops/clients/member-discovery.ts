@@ -1,5 +1,5 @@
 /** Finds the members that a command should contact, and which of them to contact first. */
-import { withoutRemoved } from '../../health/status/removed-groups.ts'
+import { withoutRemoved } from '../../health/status/cluster/removed-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { describeError, lacksConnection } from '../../client/errors/error-description.ts'

@@ -1,6 +1,6 @@
 /** `status --wait`: checks the cluster repeatedly until it reaches a verdict or the time is up. */
 import { adviceOf } from '../../health/findings/finding.ts'
-import { recordersOf } from '../../health/status/cluster-findings.ts'
+import { recordersOf } from '../../health/status/cluster/cluster-findings.ts'
 import {
   type GroupVerdict,
   type Verdict,

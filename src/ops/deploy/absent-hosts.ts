@@ -1,7 +1,7 @@
 /** The hosts that `--without-host` leaves out. Their members keep their places, and count as failed. Pure. */
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { memberName } from '../../health/status/status-facts.ts'
-import { majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
+import { majorityOf, quorumOf } from '../../health/status/verdict/status-quorum.ts'
 import { obstacleTo } from '../clients/status-wait.ts'
 import { type Deployment, hostsOf } from '../deployment/deployment.ts'
 import { type HostSet, neighborsOf, siteOf } from '../deployment/host-set.ts'

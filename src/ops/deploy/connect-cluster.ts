@@ -1,6 +1,6 @@
 /** Implements `DeployedCluster` with connections to the members' client ports. */
 import { BrokerError } from '../../base/errors.ts'
-import { judgeCluster } from '../../health/status/cluster-verdict.ts'
+import { judgeCluster } from '../../health/status/cluster/cluster-verdict.ts'
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { gather } from '../../health/status/status-gather.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'

@@ -7,7 +7,7 @@ import {
   silenceCause,
   operatingVerdict,
 } from '../../health/status/status-facts.ts'
-import { quorumOf } from '../../health/status/status-quorum.ts'
+import { quorumOf } from '../../health/status/verdict/status-quorum.ts'
 import { unreachable } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'

@@ -1,6 +1,6 @@
 /** The checks of what keeps broker id 0 reachable for classic clients: a name, a floating address or a load balancer. */
 import { isIPv6 } from 'node:net'
-import { lacksClassicFailover } from '../../health/status/classic-failover.ts'
+import { lacksClassicFailover } from '../../health/status/member/classic-failover.ts'
 import {
   type BrokerConfig,
   type FailoverConfig,

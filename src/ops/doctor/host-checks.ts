@@ -1,5 +1,5 @@
 /** `doctor -c`: checks the host of one member, before or after it starts. Contacts only addresses in its configuration. */
-import { nameServerAdvice } from '../../health/status/name-server-findings.ts'
+import { nameServerAdvice } from '../../health/status/verdict/name-server-findings.ts'
 import type { BrokerConfig, MemberEndpoints } from '../../config/config.ts'
 import { listenersOf } from '../../config/listeners.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'

@@ -1,5 +1,5 @@
 /** Rates the problems that a running member reports about itself. */
-import { problemsIn } from '../../health/status/member-problems.ts'
+import { problemsIn } from '../../health/status/member/member-problems.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { about, type Finding } from './finding.ts'
 

@@ -1,9 +1,9 @@
 /** One drill: checks that it can start, then partitions the hosts of a group under checked traffic. */
 import { BrokerError } from '../../base/errors.ts'
-import { newestState } from '../../health/status/cluster-findings.ts'
+import { newestState } from '../../health/status/cluster/cluster-findings.ts'
 import { type GroupVerdict, activeMembers, operatingVerdict } from '../../health/status/status-facts.ts'
 import { gather, type Ask } from '../../health/status/status-gather.ts'
-import { judgeGroup } from '../../health/status/status-verdict.ts'
+import { judgeGroup } from '../../health/status/verdict/status-verdict.ts'
 import { countText } from '../format.ts'
 import { type FaultName, isCut } from './drill-faults.ts'
 import { groupAt } from './drill-hosts.ts'

@@ -1,7 +1,7 @@
 /** Connects a rolling restart to the members' client ports and to the shell of this machine. */
 import { spawn } from 'node:child_process'
 import { BrokerError } from '../../base/errors.ts'
-import { judgeCluster } from '../../health/status/cluster-verdict.ts'
+import { judgeCluster } from '../../health/status/cluster/cluster-verdict.ts'
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { type Ask, gather } from '../../health/status/status-gather.ts'
 import type { MembersCalls } from '../../rpc/generated/members-types.ts'

@@ -1,7 +1,7 @@
 /** Decides which backup each group gets, and which hosts still need it. */
 import { messageOf } from '../../base/errors.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
-import { majorityOf } from '../../health/status/status-quorum.ts'
+import { majorityOf } from '../../health/status/verdict/status-quorum.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import { removedSettings } from '../deploy/installed-members.ts'
 import type { HostFacts, MemberIdentity } from '../deploy/observe.ts'

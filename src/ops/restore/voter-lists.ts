@@ -9,7 +9,7 @@
  * result, but can never remove the hosts of another source.
  */
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
-import { majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
+import { majorityOf, quorumOf } from '../../health/status/verdict/status-quorum.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import { installedConfig } from '../deploy/installed-members.ts'
 import type { HostFacts } from '../deploy/observe.ts'

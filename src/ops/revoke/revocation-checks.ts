@@ -1,6 +1,6 @@
 /** Decides whether the groups can spare the members on revoked hosts, and which members lack the list. Pure. */
 import type { GroupVerdict, MemberFacts } from '../../health/status/status-facts.ts'
-import { canElect, isConnected, majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
+import { canElect, isConnected, majorityOf, quorumOf } from '../../health/status/verdict/status-quorum.ts'
 import type { RevocationReport } from '../../rpc/tls/revocation-list.ts'
 import type { HostSet } from '../deployment/host-set.ts'
 import { countText } from '../format.ts'

@@ -3,7 +3,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { NEVER_ABORTED } from '../../base/signal.ts'
 import type { FailoverClient } from '../../client/tools/failover-client.ts'
-import { hasProblem } from '../../health/status/member-problems.ts'
+import { hasProblem } from '../../health/status/member/member-problems.ts'
 import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type {
   MembersCalls,

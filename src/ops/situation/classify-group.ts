@@ -2,7 +2,7 @@
 import { rootOf, supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { Flags } from '../../health/advice/next-step.ts'
 import type { Evidence, Observed } from '../../health/advice/situation.ts'
-import { majorityOf } from '../../health/status/status-quorum.ts'
+import { majorityOf } from '../../health/status/verdict/status-quorum.ts'
 import type { UnreachedLeader } from '../deploy/plan/steps.ts'
 import { hostsIn, type Place } from './places.ts'
 

@@ -2,7 +2,7 @@
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { Flags } from '../../health/advice/next-step.ts'
 import type { Evidence } from '../../health/advice/situation.ts'
-import { quorumOf as reportedQuorumOf } from '../../health/status/status-quorum.ts'
+import { quorumOf as reportedQuorumOf } from '../../health/status/verdict/status-quorum.ts'
 import { configOf } from '../deploy/installed-members.ts'
 import { formerMembersOf, hasRun } from '../deploy/plan/plan-group.ts'
 import type { Desired, Facts, GroupState, Move, UnreachedLeader } from '../deploy/plan/steps.ts'

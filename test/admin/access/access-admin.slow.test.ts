@@ -4,8 +4,8 @@ import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-
 import { encodeCommand, encodeSend } from '../../../src/broker/machine/index.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
-import { bodyText, message, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { bodyText, message, SimBroker, type SimBrokerOptions } from '../../support/simulated/sim-broker.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 
 const ROOT = { accessKey: 'root', secretKey: 'secret-root' }
 

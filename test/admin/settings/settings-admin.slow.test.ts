@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { SettingsAdmin } from '../../../src/admin/settings/settings-admin.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 
 test('a preview without settings must name a topic, and then deletes nothing', async () => {
   const sim = await SimBroker.start()

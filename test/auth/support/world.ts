@@ -6,7 +6,7 @@ import { parseActions, parseSelector } from '../../../src/base/access/access-tex
 import { Aborter } from '../../../src/base/signal.ts'
 import { signatureHeaders } from '../../../src/rpc/client-security.ts'
 import type { CallContext } from '../../../src/rpc/service.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 /** `[!]ACTIONS RESOURCE [SOURCE...]`, where `!` denies. */
 export function entryOf(text: string): PolicyEntry {

@@ -3,8 +3,14 @@ import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { type BackupStore, putFile } from '../../../src/backup/storage/backup-store.ts'
 import { PART_BYTES } from '../../../src/backup/storage/s3-client.ts'
-import { settle } from '../../support/manual-clock.ts'
-import { HOST_DIALECTS, MockBucket, refusal, type Reply, STORES } from '../../support/mock-bucket.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
+import {
+  HOST_DIALECTS,
+  MockBucket,
+  refusal,
+  type Reply,
+  STORES,
+} from '../../support/simulated/mock-bucket.ts'
 
 const BYTES = Buffer.alloc(2 * PART_BYTES + 1, 'abcdefg')
 const LARGE = BYTES.subarray(0, PART_BYTES + 1)

@@ -5,7 +5,7 @@ import { putFile, StoreError } from '../../../src/backup/storage/backup-store.ts
 import { PART_BYTES, type S3Request } from '../../../src/backup/storage/s3-client.ts'
 import { listObjects } from '../../../src/backup/storage/s3-listing.ts'
 import { S3Store } from '../../../src/backup/storage/s3-store.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 
 const DATE = '2030-01-01T00:10:00Z'
 const listing = (entries = ''): string => `<ListBucketResult>${entries}</ListBucketResult>`

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { putFile } from '../../../src/backup/storage/backup-store.ts'
 import { proxyFor } from '../../../src/backup/storage/s3-proxy.ts'
 import { openStore } from '../../../src/ops/backup/store-options.ts'
-import { HOST_DIALECTS, MockBucket } from '../../support/mock-bucket.ts'
+import { HOST_DIALECTS, MockBucket } from '../../support/simulated/mock-bucket.ts'
 import { createPki } from '../../support/test-pki.ts'
 
 const HOST = '127.0.0.1'

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { putFile, StoreError } from '../../../src/backup/storage/backup-store.ts'
 import type { S3Call } from '../../../src/backup/storage/s3-client.ts'
 import { S3Store } from '../../../src/backup/storage/s3-store.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 
 class Bucket {
   readonly clock = new ManualClock()

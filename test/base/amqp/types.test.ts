@@ -7,7 +7,7 @@ import { DESCRIPTOR, UNKNOWN_DESCRIPTOR } from '../../../src/base/amqp/descripto
 import { AmqpReader } from '../../../src/base/amqp/reader.ts'
 import { AmqpWriter } from '../../../src/base/amqp/writer.ts'
 import { BytesError } from '../../../src/base/bytes.ts'
-import { hex, values } from '../../support/amqp-frames.ts'
+import { hex, values } from '../../support/clients/amqp-frames.ts'
 
 const { types } = rhea
 const read = (digits: string): AmqpReader => new AmqpReader(hex(digits))

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { InvariantError } from '../../../src/base/assert.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { JobHealth } from '../../../src/base/health/job-health.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 function open(isStopped = () => false) {
   const clock = new ManualClock()

@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Activity, BUSY_FOR_MS } from '../../../src/base/tasks/activity.ts'
 import { aligned } from '../../../src/base/tasks/repeat.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 
 /** One running sampler for each of `busyPausesMs`, and the times of its rounds. */
 function setUp(...busyPausesMs: number[]) {

@@ -1,7 +1,7 @@
 import { setImmediate as settle } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { aligned, NOTHING_DUE, repeat } from '../../../src/base/tasks/repeat.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 function setUp() {
   const clock = new ManualClock()

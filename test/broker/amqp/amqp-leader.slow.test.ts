@@ -14,8 +14,8 @@ import {
   PERMISSION_WRITE,
   TOPIC_TYPE_MIXED,
 } from '../../../src/broker/machine/index.ts'
-import { SMALL_RETENTION, SEGMENT_BYTES } from '../../support/derived-data.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SMALL_RETENTION, SEGMENT_BYTES } from '../../support/simulated/derived-data.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 import {
   AmqpWorld,
   attachOf,

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
-import { SMALL_RETENTION } from '../../support/derived-data.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SMALL_RETENTION } from '../../support/simulated/derived-data.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 import { AmqpWorld, decode, resultAs, settleOf, SIGNAL, transferOf } from '../support/amqp-world.ts'
 
 const TOPIC = { mode: 'topic' } as const

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { groupSettingsIn } from '../../../src/base/attributes/group.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { SimBroker, type SimBrokerOptions } from '../../support/simulated/sim-broker.ts'
 import { AmqpWorld, settleOf } from '../support/amqp-world.ts'
 
 /** The first message of the message group `a` has failed once. */

@@ -5,7 +5,7 @@ import { Prng } from '../../../src/base/prng.ts'
 import { groupOrigin } from '../../../src/broker/access/group-origin.ts'
 import { Reasons, REASONS_MAX } from '../../../src/broker/machine/amqp/reasons.ts'
 import { RowTracker } from '../../../src/broker/machine/rows/rows.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 import { AmqpWorld, decode, settleOf } from '../support/amqp-world.ts'
 
 async function reject(world: AmqpWorld, address: string): Promise<void> {

@@ -6,7 +6,7 @@ import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import type { Receipt, Request, Source } from '../../../src/broker/machine/amqp/operations.ts'
 import { MESSAGE_TYPE_PRIORITY } from '../../../src/broker/machine/index.ts'
-import { groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
 import { AmqpWorld, decode, resultAs, sendOf, settleOf, takeOf, transferOf } from '../support/amqp-world.ts'
 
 const GROUP = 'JMS_QUEUE_q'

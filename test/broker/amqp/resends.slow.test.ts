@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { DEDUPE_MS } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { LOST_PER_CLIENT_MAX } from '../../../src/broker/machine/amqp/lost-connections.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 import { AmqpWorld } from '../support/amqp-world.ts'
 
 const JOB = { body: 'job', message_id: 'ID:1' }

@@ -2,7 +2,7 @@
 import { queueGroupName, subscriptionGroupName } from '../../../src/base/amqp/names.ts'
 import { queueCountsOf, TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
 import { THROTTLED } from '../../../src/broker/amqp/grant-planner.ts'
-import type { PullRequest } from '../../../src/broker/consume/offset-operations.ts'
+import type { PullRequest } from '../../../src/broker/consume/offsets/offset-operations.ts'
 import { ALL_MESSAGES, TagFilter } from '../../../src/broker/filter/tag-filter.ts'
 import type { ReceivedMessage, SendRequest } from '../../../src/broker/leader-port.ts'
 import type { Request, Result, Source } from '../../../src/broker/machine/amqp/operations.ts'
@@ -10,9 +10,9 @@ import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
 import { mergeSettings } from '../../../src/frontends/grpc/session/settings.ts'
 import { durationMs } from '../../../src/rpc/durations.ts'
 import { draftMessage, sendBytes, systemOf } from '../../frontends/grpc/support/facade-world.ts'
-import type { MqttClient } from '../../support/mqtt-client.ts'
-import { requestKey, type SimBroker } from '../../support/sim-broker.ts'
-import { persistent, SimMqtt } from '../../support/sim-mqtt.ts'
+import type { MqttClient } from '../../support/clients/mqtt-client.ts'
+import { requestKey, type SimBroker } from '../../support/simulated/sim-broker.ts'
+import { persistent, SimMqtt } from '../../support/simulated/sim-mqtt.ts'
 import {
   type AmqpWorld,
   attachOf,

@@ -8,7 +8,7 @@ import { TOPIC_TYPES, type TopicSettings } from '../../../src/base/attributes/to
 import { BrokerError } from '../../../src/base/errors.ts'
 import { LITE_CHECK_MS, LITE_SUBSCRIPTION_SLACK } from '../../../src/base/limits.ts'
 import type { GroupRequest } from '../../../src/broker/catalog/catalog-admin.ts'
-import { groupRequest, type SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, type SimBroker } from '../../support/simulated/sim-broker.ts'
 import { AmqpWorld } from '../support/amqp-world.ts'
 import { type Client, CLIENTS, Refusal, TOPIC } from './clients.ts'
 import {

@@ -2,7 +2,7 @@
 import type { Attribute } from '../../../src/base/attributes/attribute.ts'
 import { GROUP_ATTRIBUTES } from '../../../src/base/attributes/group.ts'
 import { TOPIC_ATTRIBUTES } from '../../../src/base/attributes/topic.ts'
-import { table, withGenerated } from '../../support/generated-tables.ts'
+import { table, withGenerated } from '../../support/source/generated-tables.ts'
 
 export const REFERENCE_PATH = 'docs/reference/features-by-protocol.md'
 

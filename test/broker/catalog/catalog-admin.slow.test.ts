@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const POLICY = {
   attemptsMax: 5,

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
-import { bodyText, SimBroker } from '../../support/sim-broker.ts'
+import { bodyText, SimBroker } from '../../support/simulated/sim-broker.ts'
 import { QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
 
 type Meet = (sim: SimBroker, group: string, topic: string, isSessionless: boolean) => Promise<unknown>

@@ -3,7 +3,7 @@ import { groupSettingsIn } from '../../../src/base/attributes/group.ts'
 import type { PolicyUpdate } from '../../../src/broker/catalog/policy-update.ts'
 import { RequestCode } from '../../../src/frontends/classic/codes.ts'
 import { ConsumerHarness, FakeConnection } from '../../frontends/classic/consumer/harness.ts'
-import { groupRequest, requestKey, type SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, requestKey, type SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const PULL = {
   code: RequestCode.PULL_MESSAGE,

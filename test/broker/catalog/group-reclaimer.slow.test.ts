@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { GROUPS_MAX } from '../../../src/base/limits.ts'
-import { localCopy } from '../../../src/broker/consume/cluster-start.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { localCopy } from '../../../src/broker/consume/offsets/cluster-start.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const HOUR_MS = 3_600_000
 

@@ -4,7 +4,7 @@ import {
   INSPECTED_CLAIMS_MAX,
   withBacklog,
 } from '../../../src/broker/catalog/queue-backlog.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 
 test('figures beyond the limits of one call are left out, starting with the smallest lag', async () => {
   const sim = await SimBroker.start()

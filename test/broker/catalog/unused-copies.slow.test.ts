@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { confineTopic, withdrawCopy } from '../../../src/broker/catalog/unused-copies.ts'
-import type { Withdrawal } from '../../../src/broker/consume/cluster-start.ts'
+import type { Withdrawal } from '../../../src/broker/consume/offsets/cluster-start.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 import { knownGroup } from '../machine/support/cluster.ts'
 
 async function withTopic(): Promise<SimBroker> {

@@ -11,8 +11,8 @@ import { reconsumeTimesOf } from '../../../src/broker/classic/retry-message.ts'
 import { groupLags } from '../../../src/health/metrics/group-lag-families.ts'
 import { measureLags } from '../../../src/health/metrics/lag-families.ts'
 import { TotalLag } from '../../../src/health/monitor/total-lag.ts'
-import type { Readiness } from '../../../src/broker/consume/watchers.ts'
-import { TIME_TO_LIVE_PROPERTY } from '../../../src/broker/consume/time-to-live.ts'
+import type { Readiness } from '../../../src/broker/consume/receive/watchers.ts'
+import { TIME_TO_LIVE_PROPERTY } from '../../../src/broker/consume/settle/time-to-live.ts'
 import { drainProgress } from '../../../src/broker/groups/drain-progress.ts'
 import { STALE_OFFSETS_MS } from '../../../src/broker/machine/classic/subscriptions.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
@@ -23,7 +23,7 @@ import { sentCount } from '../../../src/broker/machine/dedupe/send-command.ts'
 import { encodeCommand, MESSAGE_TYPE_DELAY, plainPolicy } from '../../../src/broker/machine/index.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
-import { unaskedTransactions } from '../../../src/health/status/describe-member.ts'
+import { unaskedTransactions } from '../../../src/health/status/member/describe-member.ts'
 import { draftMessage, sendBytes, systemOf } from '../../frontends/grpc/support/facade-world.ts'
 import {
   delayed,
@@ -32,9 +32,9 @@ import {
   requestKey,
   SimBroker,
   type SimBrokerOptions,
-} from '../../support/sim-broker.ts'
+} from '../../support/simulated/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
-import { countingScheduler } from '../../support/scheduler.ts'
+import { countingScheduler } from '../../support/simulated/scheduler.ts'
 
 const LEVELS_MS = [100, 200, 300, 400]
 const RETRY = '%RETRY%g'

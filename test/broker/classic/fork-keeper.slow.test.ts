@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ForkKeeper } from '../../../src/broker/classic/fork-keeper.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 
 test('the job has no timer once it has read that the log has no fork', async () => {
   const { broker, logger } = await SimBroker.start()

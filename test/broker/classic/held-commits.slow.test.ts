@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { COMMIT_HOLD_MS, HeldCommits } from '../../../src/broker/classic/held-commits.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 test('each interval proposes its highest commit, until an interval has none', () => {
   const clock = new ManualClock()

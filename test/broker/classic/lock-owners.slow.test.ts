@@ -1,6 +1,6 @@
 /** A queue lock belongs to the user who presented the client id. */
 import { expect, test } from 'vitest'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 
 async function start() {
   const sim = await SimBroker.start()

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { filterWarnings } from '../../../src/health/status/filter-waits.ts'
+import { filterWarnings } from '../../../src/health/status/member/filter-waits.ts'
 import { diagnoseGroup } from '../../../src/health/diagnosis/diagnose-group.ts'
 import { inspectGroup } from '../../../src/health/diagnosis/inspect-group.ts'
-import { groupRequest, requestKey } from '../../support/sim-broker.ts'
+import { groupRequest, requestKey } from '../../support/simulated/sim-broker.ts'
 import { bodiesOf, filterOf, FilterWorld } from '../support/filter-world.ts'
 
 const WIDE = 'paid || refunded'

@@ -6,7 +6,7 @@ import { STALE_OFFSETS_MS } from '../../../src/broker/machine/classic/subscripti
 import { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { writeFailovers } from '../../../src/dledger/membership/failover-history.ts'
 import { DLedgerServer } from '../../../src/dledger/server.ts'
-import { requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
 
 const QUEUE = { topic: 't', queueId: 0 }

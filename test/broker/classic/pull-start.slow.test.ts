@@ -5,8 +5,8 @@ import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
 import type { GroupLinks, TopicRoutes } from '../../../src/routing/groups/api.ts'
 import { ConsumerGroupCopies } from '../../../src/routing/groups/consumer-group-copies.ts'
-import { groupRequest, message, SimBroker } from '../../support/sim-broker.ts'
-import { leaderCalls } from '../../support/test-calls.ts'
+import { groupRequest, message, SimBroker } from '../../support/simulated/sim-broker.ts'
+import { leaderCalls } from '../../support/simulated/test-calls.ts'
 
 type Name = 'a' | 'b' | 'c'
 

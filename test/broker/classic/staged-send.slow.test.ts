@@ -9,7 +9,7 @@ import {
   storeMessages,
 } from '../../../src/messaging/classic/message/store-message.ts'
 import { batchBody, classicSend } from '../../frontends/classic/message/classic-messages.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const IDS = ['A', 'B', 'C']
 

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { type Millis, millis, nodeId, type NodeId } from '../../../src/base/brand.ts'
 import { ClockMonitor } from '../../../src/broker/clock/clock-monitor.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
-import { bodyText, delayed, SimBroker } from '../../support/sim-broker.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { bodyText, delayed, SimBroker } from '../../support/simulated/sim-broker.ts'
 
 /** A clock whose wall clock the test sets wrong. */
 class WrongClock extends ManualClock {

@@ -14,7 +14,7 @@ import {
   requestKey,
   SimBroker,
   type SimBrokerOptions,
-} from '../../support/sim-broker.ts'
+} from '../../support/simulated/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 

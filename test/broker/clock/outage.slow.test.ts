@@ -2,7 +2,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
-import { bodyText, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { bodyText, requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const INVISIBLE_MS = 10_000
 const OUTAGE_MS = 30_000

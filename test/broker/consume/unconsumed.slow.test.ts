@@ -4,7 +4,7 @@ import { queueOffset } from '../../../src/base/brand.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import { keptTopics } from '../../../src/broker/groups/kept-topics.ts'
 import { previewKeeping } from '../../../src/broker/settings/keeping-preview.ts'
-import { groupRequest, message, requestKey } from '../../support/sim-broker.ts'
+import { groupRequest, message, requestKey } from '../../support/simulated/sim-broker.ts'
 import { numbered, QUEUE, RetentionWorld } from '../support/retention-world.ts'
 
 async function unconsumed({ sim }: RetentionWorld): Promise<number> {

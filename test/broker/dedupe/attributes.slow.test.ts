@@ -7,7 +7,7 @@ import type { Draft } from '../../../src/rpc/draft.ts'
 import type { SystemProperties } from '../../../src/rpc/generated/apache-definition.ts'
 import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const requests = codecOf<SendMessageRequest>('apache.rocketmq.v2.SendMessageRequest')
 

@@ -6,7 +6,7 @@ import type { Command, Reply } from '../../../src/broker/machine/commands.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import type { Millis } from '../../../src/base/brand.ts'
 import type { Applied, EncodedCommand } from '../../../src/dledger/replication/proposals.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import type { Harness } from '../machine/support/harness.ts'
 
 interface Queued {

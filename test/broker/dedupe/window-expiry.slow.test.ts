@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { IDLE_IDS_MAX, windowExpiryJob } from '../../../src/broker/dedupe/window-expiry.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
 
 test.each([
   [15_000, IDLE_IDS_MAX + 1, true, 1],

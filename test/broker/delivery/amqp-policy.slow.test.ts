@@ -1,7 +1,7 @@
 /** AMQP links follow the queue order and the verdicts of the other protocols. */
 import { expect, test } from 'vitest'
 import { MESSAGE_TYPE_PRIORITY } from '../../../src/broker/machine/index.ts'
-import { groupRequest } from '../../support/sim-broker.ts'
+import { groupRequest } from '../../support/simulated/sim-broker.ts'
 import { AmqpWorld, settleOf, takeOf } from '../support/amqp-world.ts'
 
 const RED = { selector: "color = 'red'" }

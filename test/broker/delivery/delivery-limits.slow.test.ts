@@ -7,7 +7,7 @@ import type { GroupRequest } from '../../../src/broker/catalog/catalog-admin.ts'
 import { ALL_MESSAGES, TagFilter } from '../../../src/broker/filter/tag-filter.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../../../src/broker/leader-port.ts'
 import { loadMachine } from '../../../src/broker/load-machine.ts'
-import { groupRequest, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, message, requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
 import { AmqpWorld, settleOf, SIGNAL, takeOf } from '../support/amqp-world.ts'
 
 const GROUP = groupRequest('g', 'earliest', 0, 16)

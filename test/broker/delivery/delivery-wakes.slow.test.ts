@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { DeliveryLimits } from '../../../src/broker/delivery/delivery-limits.ts'
 import type { GroupView } from '../../../src/broker/machine/view.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 function limited(policy: Partial<GroupView['policy']>) {
   const clock = new ManualClock()

@@ -5,7 +5,14 @@ import { Prng } from '../../../src/base/prng.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { MESSAGE_GROUP_ORDER_LEVEL } from '../../../src/broker/machine/levels.ts'
-import { bodyText, groupRequest, message, requestKey, SimBroker, typed } from '../../support/sim-broker.ts'
+import {
+  bodyText,
+  groupRequest,
+  message,
+  requestKey,
+  SimBroker,
+  typed,
+} from '../../support/simulated/sim-broker.ts'
 
 const { FIFO, MIXED } = TOPIC_TYPES
 const GROUP = groupRequest('g', 'default', 0, 17)

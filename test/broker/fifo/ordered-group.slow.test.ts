@@ -4,7 +4,7 @@ import { hash64 } from '../../../src/base/encoding/hash64.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
 import { MESSAGE_TYPE_FIFO } from '../../../src/broker/machine/index.ts'
-import { bodyText, groupRequest, requestKey, SimBroker, typed } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, requestKey, SimBroker, typed } from '../../support/simulated/sim-broker.ts'
 
 let sim: SimBroker
 

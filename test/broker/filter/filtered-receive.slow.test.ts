@@ -4,7 +4,7 @@ import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import type { MessageFilter } from '../../../src/broker/filter/message-filter.ts'
 import { sqlFilterOf } from '../../../src/broker/filter/sql/sql-filter.ts'
-import { message, SimBroker } from '../../support/sim-broker.ts'
+import { message, SimBroker } from '../../support/simulated/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
 
 let sim: SimBroker

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest'
 import { FILTER_SILENCE_MS } from '../../../src/base/limits.ts'
 import { FilterLifetime } from '../../../src/broker/filter/filter-lifetime.ts'
 import { ROUND_MS, start } from '../../cluster/growth/subscription-scene.ts'
-import { message } from '../../support/sim-broker.ts'
+import { message } from '../../support/simulated/sim-broker.ts'
 import { filterOf, FilterWorld, memberOf } from '../support/filter-world.ts'
 
 const WORKER = { isSessionless: true }

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { FILTER_BUSY_MS_MAX, FILTER_SILENCE_MS, LEADER_GRACE_MS } from '../../../src/base/limits.ts'
-import type { Readiness } from '../../../src/broker/consume/watchers.ts'
-import { requestKey } from '../../support/sim-broker.ts'
-import { COLLIDING_TAG } from '../../sim/service/filter-model.ts'
+import type { Readiness } from '../../../src/broker/consume/receive/watchers.ts'
+import { requestKey } from '../../support/simulated/sim-broker.ts'
+import { COLLIDING_TAG } from '../../sim/service/checks/filter-model.ts'
 import { bodiesOf, filterOf, FilterWorld } from '../support/filter-world.ts'
 import type { ReceiveRequest } from '../../../src/broker/leader-port.ts'
 

@@ -6,7 +6,7 @@ import { parseSelector } from '../../../src/broker/filter/jms/selector.ts'
 import { Matcher } from '../../../src/broker/filter/matcher.ts'
 import { sqlFilterOf } from '../../../src/broker/filter/sql/sql-filter.ts'
 import type { Pointer } from '../../../src/broker/machine/commands.ts'
-import { countingScheduler } from '../../support/scheduler.ts'
+import { countingScheduler } from '../../support/simulated/scheduler.ts'
 import { storedFor } from '../../support/stored.ts'
 
 const pointerAt = (position: number): Pointer => ({ position: logPosition(position), size: 1, tagHash: 0 })

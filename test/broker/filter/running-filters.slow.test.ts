@@ -4,7 +4,7 @@
  */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { requestKey } from '../../support/sim-broker.ts'
+import { requestKey } from '../../support/simulated/sim-broker.ts'
 import { bodiesOf, FilterWorld } from '../support/filter-world.ts'
 
 const TAGS = ['a', 'b', 'c', 'junk']

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Message } from 'rhea'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
-import { message, SimBroker } from '../../support/sim-broker.ts'
+import { message, SimBroker } from '../../support/simulated/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
 import { AmqpWorld, type Consumer, resultAs, SIGNAL, sendOf, takeOf } from '../support/amqp-world.ts'
 

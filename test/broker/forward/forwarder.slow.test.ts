@@ -3,7 +3,14 @@ import { Prng } from '../../../src/base/prng.ts'
 import { ForwardAdmin } from '../../../src/broker/forward/forward-admin.ts'
 import { parseTransactionId } from '../../../src/broker/machine/index.ts'
 import { topicOf } from '../../../src/broker/queue/stored-field.ts'
-import { bodyText, delayed, groupRequest, half, SimBroker, typed } from '../../support/sim-broker.ts'
+import {
+  bodyText,
+  delayed,
+  groupRequest,
+  half,
+  SimBroker,
+  typed,
+} from '../../support/simulated/sim-broker.ts'
 
 const [NORMAL, FIFO, DELAY, TRANSACTION] = [1, 2, 3, 4]
 

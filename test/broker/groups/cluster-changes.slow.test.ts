@@ -3,7 +3,7 @@ import { utf8 } from '../../../src/base/bytes.ts'
 import { hash64 } from '../../../src/base/encoding/hash64.ts'
 import { drainProgress } from '../../../src/broker/groups/drain-progress.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
-import { message, SimBroker, type SimBrokerOptions, typed } from '../../support/sim-broker.ts'
+import { message, SimBroker, type SimBrokerOptions, typed } from '../../support/simulated/sim-broker.ts'
 import { keyOf, knownGroup, placement } from '../machine/support/cluster.ts'
 
 const FENCED = { code: 'WRONG_BROKER_GROUP', outcome: 'none' }

@@ -8,8 +8,8 @@ import { PERMISSION_READ, TOPIC_TYPE_MIXED } from '../../../src/broker/machine/i
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
 import { storeMessages } from '../../../src/messaging/classic/message/store-message.ts'
 import { classicSend } from '../../frontends/classic/message/classic-messages.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 import { knownGroup } from '../machine/support/cluster.ts'
 
 const GRACE_MS = 35_000

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { logIndex } from '../../../src/base/brand.ts'
 import { BatchRounds } from '../../../src/broker/lease/batch-rounds.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 /** `round` proposes a batch of each member, commits them all, and returns how long each was allowed to wait. */
 function roundsOf(commitMs: number) {

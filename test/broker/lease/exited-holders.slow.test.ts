@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { Jobs } from '../../../src/broker/jobs.ts'
 import { exitedHoldersJob, type ExitedHoldersOptions } from '../../../src/broker/lease/exited-holders.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
 
 const MEMBER = 'b/1'
 

@@ -8,7 +8,7 @@ import {
   encodeAppendBody,
   encodeLedgerCommand,
 } from '../../../src/broker/machine/ledger/index.ts'
-import { LONG_TICKS, SimBroker } from '../../support/sim-broker.ts'
+import { LONG_TICKS, SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 /** Messages of a segment, more or less. */

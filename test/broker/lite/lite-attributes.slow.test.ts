@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
-import { groupRequest } from '../../support/sim-broker.ts'
+import { groupRequest } from '../../support/simulated/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const MANY = Array.from({ length: 2_400 }, (_, n) => `s${n}`)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { LITE_EMPTY_MS, LITE_IDLE_MS, LITE_LEASE_MS } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { bodyText, groupRequest, LONG_TICKS, requestKey, typed } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, LONG_TICKS, requestKey, typed } from '../../support/simulated/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const STEP_MS = 1_000

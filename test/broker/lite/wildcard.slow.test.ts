@@ -10,7 +10,7 @@ import {
   LONG_TICKS,
   requestKey,
   type SimBrokerOptions,
-} from '../../support/sim-broker.ts'
+} from '../../support/simulated/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const GROUP = { ...groupRequest('g', 'earliest', 0, 17), liteWildcard: true }

@@ -13,8 +13,8 @@ import {
   SEGMENT_BYTES,
   SMALL_RETENTION,
   startWithTopic,
-} from '../../support/derived-data.ts'
-import { requestKey, SimBroker } from '../../support/sim-broker.ts'
+} from '../../support/simulated/derived-data.ts'
+import { requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
 import { joinAs, knownGroup } from '../machine/support/cluster.ts'
 import { connectOf, found, progressOf } from '../machine/support/mqtt-scene.ts'
 import { DAY_MS, MqttWorld, publicationOf, publishOf, SIGNAL } from '../support/mqtt-world.ts'

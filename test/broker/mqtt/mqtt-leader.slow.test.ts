@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { SEGMENT_BYTES, SMALL_RETENTION } from '../../support/derived-data.ts'
+import { SEGMENT_BYTES, SMALL_RETENTION } from '../../support/simulated/derived-data.ts'
 import { connectOf, progressOf, subscribeOf } from '../machine/support/mqtt-scene.ts'
 import { MqttWorld, publicationOf, publishOf } from '../support/mqtt-world.ts'
 

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { HOLDER_LEASE_MS } from '../../../src/base/limits.ts'
 import { mqttMaintenanceJob } from '../../../src/broker/mqtt/mqtt-maintenance.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 import { connectOf, progressOf, subscribeOf } from '../machine/support/mqtt-scene.ts'
 import { MqttWorld, publicationOf } from '../support/mqtt-world.ts'
 

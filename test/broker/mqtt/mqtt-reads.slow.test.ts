@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ChangeJournal } from '../../../src/broker/lease/change-journal.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 import { connectOf } from '../machine/support/mqtt-scene.ts'
 import { MqttWorld, publishOf, SIGNAL } from '../support/mqtt-world.ts'
 import type { AtIndex, RetainedRange } from '../../../src/broker/mqtt/mqtt-store.ts'

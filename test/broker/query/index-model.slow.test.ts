@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import { wordsKey } from '../../../src/broker/query/index-rows.ts'
 import { wordHash } from '../../../src/broker/query/message-words.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 import { IndexedQueues } from './indexed-queues.ts'
 
 const RUN_WORDS = 256

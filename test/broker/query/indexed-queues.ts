@@ -5,7 +5,7 @@ import { IndexReclaimer } from '../../../src/broker/query/index-reclaimer.ts'
 import { locationsWithHash } from '../../../src/broker/query/index-rows.ts'
 import { IndexStore } from '../../../src/broker/query/index-store.ts'
 import { WordRun } from '../../../src/broker/query/word-run.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 export class IndexedQueues {
   readonly minOffsets = new Map<number, number>()

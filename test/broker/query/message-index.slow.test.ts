@@ -14,11 +14,11 @@ import { MessageIndex } from '../../../src/broker/query/message-index.ts'
 import { topicHash, wordHash } from '../../../src/broker/query/message-words.ts'
 import { WordRun } from '../../../src/broker/query/word-run.ts'
 import { LevelKv } from '../../../src/store/level-kv.ts'
-import { allRows } from '../../support/derived-data.ts'
-import { message, SimBroker } from '../../support/sim-broker.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import { allRows } from '../../support/simulated/derived-data.ts'
+import { message, SimBroker } from '../../support/simulated/sim-broker.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 import { storedFor } from '../../support/stored.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 let sim: SimBroker
 let kv: SimKv

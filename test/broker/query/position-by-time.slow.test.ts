@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { type LogPosition, logPosition } from '../../../src/base/brand.ts'
 import { timesOf } from '../../../src/broker/machine/codec/entry-codec.ts'
 import { positionByTime } from '../../../src/broker/query/position-by-time.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 
 test('behind the position of a time stand all entries from that time on, and no others', async () => {
   const sim = await SimBroker.start()

@@ -8,9 +8,9 @@ import { deliveryStatesOf, traceLog } from '../../../src/broker/query/trace.ts'
 import { sqlFilterOf } from '../../../src/broker/filter/sql/sql-filter.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import { durationOf } from '../../../src/rpc/durations.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
-import { delayed, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
+import { delayed, message, requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 import { storedFor } from '../../support/stored.ts'
 
 const FOREVER = new AbortController().signal

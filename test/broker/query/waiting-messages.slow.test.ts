@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { WaitingMessages } from '../../../src/broker/query/waiting-messages.ts'
 import { MessageType } from '../../../src/rpc/generated/apache-enums.ts'
 import { durationOf } from '../../../src/rpc/durations.ts'
-import { message, SimBroker } from '../../support/sim-broker.ts'
+import { message, SimBroker } from '../../support/simulated/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
 
 const FOREVER = new AbortController().signal

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
-import { groupRequest, message, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, message, SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const COUNT = 16
 

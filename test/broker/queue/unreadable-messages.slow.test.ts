@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import { logPosition, queueOffset } from '../../../src/base/brand.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
-import { bodyText, message, requestKey, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { bodyText, message, requestKey, type SimBrokerOptions } from '../../support/simulated/sim-broker.ts'
 import {
   GROUP,
   numbered,

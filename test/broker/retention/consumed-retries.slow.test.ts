@@ -1,7 +1,7 @@
 /** An expired retry is kept only while its group needs it, so consumed ones leave the move budget to dead letters. */
 import { expect, test } from 'vitest'
 import { millis, queueOffset } from '../../../src/base/brand.ts'
-import { message, requestKey } from '../../support/sim-broker.ts'
+import { message, requestKey } from '../../support/simulated/sim-broker.ts'
 import { GROUP, numbered, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
 
 /** The move budget is one segment. */

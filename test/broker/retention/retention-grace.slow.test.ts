@@ -13,7 +13,7 @@ import {
   requestKey,
   SimBroker,
   type SimBrokerOptions,
-} from '../../support/sim-broker.ts'
+} from '../../support/simulated/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const MINUTE_MS = 60_000

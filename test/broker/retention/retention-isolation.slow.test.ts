@@ -21,7 +21,7 @@ import {
   requestKey,
   SimBroker,
   typed,
-} from '../../support/sim-broker.ts'
+} from '../../support/simulated/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const SEGMENT_BYTES = 1 << 17

@@ -4,9 +4,14 @@ import { PHRASES } from '../../../src/base/health/event-phrases.ts'
 import { queueOffset } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
-import { groupRequest, requestKey, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import {
+  groupRequest,
+  requestKey,
+  SimBroker,
+  type SimBrokerOptions,
+} from '../../support/simulated/sim-broker.ts'
 import { sendMany } from '../machine/support/messages.ts'
-import { retentionStatus } from '../../../src/health/status/describe-member.ts'
+import { retentionStatus } from '../../../src/health/status/member/describe-member.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000

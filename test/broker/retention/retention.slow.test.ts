@@ -16,7 +16,7 @@ import {
   message,
   requestKey,
   SimBroker,
-} from '../../support/sim-broker.ts'
+} from '../../support/simulated/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
-import { bodyText, delayed, groupRequest, LONG_TICKS, SimBroker } from '../../support/sim-broker.ts'
+import { bodyText, delayed, groupRequest, LONG_TICKS, SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000

@@ -11,10 +11,17 @@ import {
   writeStoredHeader,
 } from '../../../src/broker/machine/queue/stored-message.ts'
 import type { Resolution } from '../../../src/broker/machine/transaction/transaction-commands.ts'
-import { LatePointers } from '../../../src/broker/retention/late-pointers.ts'
-import { MessageMover } from '../../../src/broker/retention/message-mover.ts'
+import { LatePointers } from '../../../src/broker/retention/floor/late-pointers.ts'
+import { MessageMover } from '../../../src/broker/retention/floor/message-mover.ts'
 import { MessageReader } from '../../../src/broker/queue/message-reader.ts'
-import { bodyText, groupRequest, half, LONG_TICKS, message, SimBroker } from '../../support/sim-broker.ts'
+import {
+  bodyText,
+  groupRequest,
+  half,
+  LONG_TICKS,
+  message,
+  SimBroker,
+} from '../../support/simulated/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000

@@ -5,7 +5,7 @@ import { BrokerMachine } from '../../../src/broker/machine/index.ts'
 import { GroupSettings } from '../../../src/broker/settings/group-settings.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
-import { groupRequest, LONG_TICKS, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, LONG_TICKS, requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000

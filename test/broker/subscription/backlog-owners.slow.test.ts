@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { Keeping } from '../../../src/broker/machine/retention/keeping.ts'
 import { backlogAfterDeletion } from '../../../src/broker/subscription/backlog-owners.ts'
-import { groupRequest, message, type SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, message, type SimBroker } from '../../support/simulated/sim-broker.ts'
 import { AmqpWorld } from '../support/amqp-world.ts'
 import { FilterWorld } from '../support/filter-world.ts'
 

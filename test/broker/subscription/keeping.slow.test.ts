@@ -1,10 +1,10 @@
 /** The rule of keeping on a whole broker: no reader's start position or filter ends a message for another. */
 import { describe, expect, test, vi } from 'vitest'
 import { HOUR_MS } from '../../../src/base/units.ts'
-import { queueLag } from '../../../src/broker/consume/group-lags.ts'
+import { queueLag } from '../../../src/broker/consume/offsets/group-lags.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
-import { groupRequest, LONG_TICKS, message, requestKey } from '../../support/sim-broker.ts'
+import { groupRequest, LONG_TICKS, message, requestKey } from '../../support/simulated/sim-broker.ts'
 import { AmqpWorld, settleOf } from '../support/amqp-world.ts'
 import { numbered, QUEUE, RetentionWorld } from '../support/retention-world.ts'
 import { COMMAND_KINDS } from '../../../src/broker/machine/codec/command-encode.ts'

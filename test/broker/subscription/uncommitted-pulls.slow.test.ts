@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { HOUR_MS } from '../../../src/base/units.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
-import { classicMember } from '../../sim/service/classic-session.ts'
+import { classicMember } from '../../sim/service/clients/classic-session.ts'
 import { numbered, QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
 
 const SMALL_QUOTA = { retention: { hours: 72, bytes: 10 * SEGMENT_BYTES, graceHours: 0, awayBytes: 0 } }

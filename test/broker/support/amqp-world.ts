@@ -12,7 +12,7 @@ import type {
   Transfer,
 } from '../../../src/broker/machine/amqp/operations.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
-import { requestKey, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { requestKey, SimBroker, type SimBrokerOptions } from '../../support/simulated/sim-broker.ts'
 import { encode } from '../message/amqp-messages.ts'
 
 export const SIGNAL = new AbortController().signal

@@ -10,7 +10,7 @@ import {
   requestKey,
   SimBroker,
   type SimBrokerOptions,
-} from '../../support/sim-broker.ts'
+} from '../../support/simulated/sim-broker.ts'
 
 /** An expression with an equals sign is SQL. */
 export function filterOf(expression: string): MessageFilter {

@@ -1,7 +1,13 @@
 /** A broker with a topic of type LITE, `parent`, and short ways to use its lite topics as clients do. */
 import type { ReceivedMessage, ReceiveRequest, SendResult } from '../../../src/broker/leader-port.ts'
 import type { SyncLiteRequest } from '../../../src/broker/lite/lite-operations.ts'
-import { bodyText, message, requestKey, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import {
+  bodyText,
+  message,
+  requestKey,
+  SimBroker,
+  type SimBrokerOptions,
+} from '../../support/simulated/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
 
 const LITE = 5

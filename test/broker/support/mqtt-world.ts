@@ -6,7 +6,7 @@ import type { MqttView } from '../../../src/broker/machine/mqtt/mqtt-state.ts'
 import type { Connect, Operation } from '../../../src/broker/machine/mqtt/operations.ts'
 import type { Publication } from '../../../src/broker/message/mqtt-message.ts'
 import type { FeedPage } from '../../../src/broker/mqtt/mqtt-store.ts'
-import { SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { SimBroker, type SimBrokerOptions } from '../../support/simulated/sim-broker.ts'
 import { connectOf, found, subscribeOf } from '../machine/support/mqtt-scene.ts'
 
 export const DAY_MS = 86_400_000

@@ -15,7 +15,7 @@ import {
   requestKey,
   SimBroker,
   type SimBrokerOptions,
-} from '../../support/sim-broker.ts'
+} from '../../support/simulated/sim-broker.ts'
 
 export const SEGMENT_BYTES = 1 << 17
 /** The queue of `t`, and the id of `g`. */

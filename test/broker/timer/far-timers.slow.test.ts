@@ -5,9 +5,9 @@ import { DELAY_MS_MAX } from '../../../src/base/limits.ts'
 import { BrokerMachine, encodeCommand } from '../../../src/broker/machine/index.ts'
 import { TimerDriver } from '../../../src/broker/timer/timer-driver.ts'
 import { TimerMetrics } from '../../../src/broker/timer/timer-metrics.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
 import { delayedMessage, sendOf } from '../machine/support/messages.ts'
-import { InstantLog } from '../../support/instant-log.ts'
+import { InstantLog } from '../../support/simulated/instant-log.ts'
 
 const DAY_MS = 24 * 3600_000
 /** What the timers of Node take: 24.8 days. Longer ones end at once. */

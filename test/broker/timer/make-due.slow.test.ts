@@ -1,7 +1,14 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
-import { bodyText, delayed, groupRequest, requestKey, SimBroker, typed } from '../../support/sim-broker.ts'
+import {
+  bodyText,
+  delayed,
+  groupRequest,
+  requestKey,
+  SimBroker,
+  typed,
+} from '../../support/simulated/sim-broker.ts'
 
 const MIXED = 127
 const HOUR_MS = 3_600_000

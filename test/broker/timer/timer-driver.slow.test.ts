@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import type { SendResult } from '../../../src/broker/leader-port.ts'
 import type { TimerName } from '../../../src/broker/machine/commands.ts'
-import { bodyText, delayed, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { bodyText, delayed, requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const DELAY_TOPIC = 3
 const HOUR_MS = 3600_000

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import { TransactionAdmin } from '../../../src/broker/transaction/transaction-admin.ts'
-import { half, SimBroker } from '../../support/sim-broker.ts'
+import { half, SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const ALL = { topic: '', parkedOnly: false, limit: 0, after: '' }
 let sim: SimBroker

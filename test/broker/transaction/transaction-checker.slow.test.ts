@@ -4,9 +4,9 @@ import { parseTransactionId } from '../../../src/broker/machine/index.ts'
 import type { Resolution } from '../../../src/broker/machine/transaction/transaction-commands.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import { TransactionChecker } from '../../../src/broker/transaction/transaction-checker.ts'
-import { unaskedTransactions } from '../../../src/health/status/describe-member.ts'
-import { stub } from '../../sim/service/status.ts'
-import { bodyText, half, SimBroker } from '../../support/sim-broker.ts'
+import { unaskedTransactions } from '../../../src/health/status/member/describe-member.ts'
+import { stub } from '../../sim/service/checks/status.ts'
+import { bodyText, half, SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const CONFIG = { checkAfterMs: 6_000, checkIntervalMs: 30_000, checksMax: 3 }
 

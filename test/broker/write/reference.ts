@@ -1,6 +1,6 @@
 /** Renders the table of write checks. `npm run generate` writes the page. */
 import { type Cell, WRITE_CHECKS, type WriteCheck } from '../../../src/broker/write/write-checks.ts'
-import { table, withGenerated } from '../../support/generated-tables.ts'
+import { table, withGenerated } from '../../support/source/generated-tables.ts'
 
 export const REFERENCE_PATH = 'src/broker/write/README.md'
 

@@ -1,7 +1,7 @@
 /** For each source, its real caller on a simulated broker. */
 import { vi } from 'vitest'
 import { utf8 } from '../../../src/base/bytes.ts'
-import { skipMessage } from '../../../src/broker/consume/skip-message.ts'
+import { skipMessage } from '../../../src/broker/consume/settle/skip-message.ts'
 import { ForwardAdmin } from '../../../src/broker/forward/forward-admin.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
 import { encodeCommand, MESSAGE_TYPE_DELAY, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
@@ -12,8 +12,14 @@ import type { WriteSource } from '../../../src/broker/write/write-checks.ts'
 import { LedgerLeader } from '../../../src/frontends/ledger/ledger-leader.ts'
 import { RELAY, serveRelay } from '../../../src/frontends/mqtt/groups/relay-call.ts'
 import { storedOne } from '../../frontends/classic/message/classic-messages.ts'
-import { delayed, groupRequest, message, requestKey, type SimBroker } from '../../support/sim-broker.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import {
+  delayed,
+  groupRequest,
+  message,
+  requestKey,
+  type SimBroker,
+} from '../../support/simulated/sim-broker.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 import { connectOf, found } from '../machine/support/mqtt-scene.ts'
 import { AmqpWorld, sendOf } from '../support/amqp-world.ts'
 import { MqttWorld, publicationOf, publishOf } from '../support/mqtt-world.ts'

@@ -12,9 +12,9 @@ import { FailoverClient } from '../../../src/client/tools/failover-client.ts'
 import { MessagingClient } from '../../../src/client/tools/messaging.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
 import { RetentionWorld } from '../../broker/support/retention-world.ts'
-import { type SimAdmin, simAdmin } from '../../support/sim-admin.ts'
-import { requestKey } from '../../support/sim-broker.ts'
-import { SimFacade } from '../../support/sim-facade.ts'
+import { type SimAdmin, simAdmin } from '../../support/simulated/sim-admin.ts'
+import { requestKey } from '../../support/simulated/sim-broker.ts'
+import { SimFacade } from '../../support/simulated/sim-facade.ts'
 
 let world: RetentionWorld
 let admin: SimAdmin

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { ReportedFinding } from '../../../src/health/findings/finding.ts'
 import { expect, test } from 'vitest'
-import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/verdict/status-verdict.ts'
 import { statusJson, statusText } from '../../../src/cli/status/status-render.ts'
 import { down, peersOf, state, up } from '../made-up.ts'
 

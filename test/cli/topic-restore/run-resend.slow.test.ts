@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { runResend } from '../../../src/cli/topic-restore/run-resend.ts'
 import { FailoverClient } from '../../../src/client/tools/failover-client.ts'
 import { Site } from '../../ops/resend/site.ts'
-import { copyOf } from '../../support/sim-resend.ts'
+import { copyOf } from '../../support/simulated/sim-resend.ts'
 
 test('a resend fails only if a reader has missed a shared delayed message, until the operator confirms', async () => {
   const old = await Site.start()

@@ -10,7 +10,7 @@ import { prepareSend } from '../../../src/client/send/send.ts'
 import { transmit } from '../../../src/client/send/transmit.ts'
 import { BACKUP_HEADER } from '../../../src/rpc/backup-header.ts'
 import type { MessagingServiceCalls } from '../../../src/rpc/generated/apache-service.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { ADDRESSES, dropped, fakeGroup, OK, refused } from '../fake-group.ts'
 
 const [A, B] = ADDRESSES

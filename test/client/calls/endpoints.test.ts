@@ -1,7 +1,7 @@
 /** Endpoint lists and name resolution. */
 import { expect, test } from 'vitest'
 import { AddressBook, addressOf, parseEndpoints } from '../../../src/client/calls/endpoints.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 
 test('endpoints take any separator, IPv6 and the default port', () => {
   const endpoints = parseEndpoints(['a, b:1;c', ' [::1]:2 ', '::1', '[::2]'])

@@ -10,7 +10,7 @@ import { prepareSend } from '../../../src/client/send/send.ts'
 import { transmit } from '../../../src/client/send/transmit.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { ADDRESSES, fakeGroup, OK } from '../fake-group.ts'
 
 const [A, B] = ADDRESSES

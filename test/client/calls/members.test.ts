@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { AddressBook, parseEndpoints } from '../../../src/client/calls/endpoints.ts'
 import { Members } from '../../../src/client/calls/members.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { ADDRESSES, fakeGroup } from '../fake-group.ts'
 
 const [A, B, C] = ADDRESSES

@@ -1,7 +1,7 @@
 /** The messages that `consumer.run` holds: renewals, redeliveries, a blocked event loop, and handlers that misbehave. */
 import { expect, test } from 'vitest'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { OK } from '../fake-group.ts'
 import { start } from './fake-run.ts'
 

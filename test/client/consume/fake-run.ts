@@ -8,7 +8,7 @@ import type {
   ChangeInvisibleDurationRequest,
 } from '../../../src/rpc/generated/apache-service.ts'
 import { FREE_HANDLERS_HEADER } from '../../../src/rpc/own-client-headers.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { fakeGroup, OK } from '../fake-group.ts'
 
 export const POLICY = { maxAttempts: 4, customizedBackoff: { next: [100, 700].map(durationOf) } }

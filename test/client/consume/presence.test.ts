@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest'
 import { GroupConsumer } from '../../../src/client/consume/consumer.ts'
 import { RealClock } from '../../../src/store/real-clock.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { fakeGroup, OK } from '../fake-group.ts'
 import { start } from './fake-run.ts'
 

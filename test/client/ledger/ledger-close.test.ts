@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { LedgerHandle } from '../../../src/client/ledger/ledger.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { type Call, fakeGroup } from '../fake-group.ts'
 
 const GRANT = { token: 7, validMs: 8_000 }

@@ -5,7 +5,7 @@ import { readEverywhere } from '../../../src/client/tools/ledger-reader.ts'
 import { readLedger } from '../../../src/client/ledger/ledger-stream.ts'
 import { RemoteLedgers } from '../../../src/frontends/ledger/cluster/remote-ledgers.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 import { dropped, fakeGroup } from '../fake-group.ts'
 
 /** A group that fails over during its first read, after two entries. The lists have the times of the entries. */

@@ -1,7 +1,7 @@
 /** One failed read, proposal or snapshot leaves a replica usable. These tests use only the replica's public interface. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { dropped } from '../fake-group.ts'
 import { FakeLedger } from '../fake-ledger.ts'
 

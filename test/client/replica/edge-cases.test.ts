@@ -4,7 +4,7 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import { LEDGER_SNAPSHOT_CHUNK_BYTES_MAX } from '../../../src/base/limits.ts'
 import { encodeHeader } from '../../../src/client/replica/formats.ts'
 import { SessionTable } from '../../../src/client/replica/sessions.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { FakeLedger } from '../fake-ledger.ts'
 
 const LIST = {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import * as fc from 'fast-check'
 import { afterEach, expect, test } from 'vitest'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { dropped } from '../fake-group.ts'
 import { FakeLedger } from '../fake-ledger.ts'
 

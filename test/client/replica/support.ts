@@ -1,6 +1,6 @@
 /** Starts replicas of a list of commands on a ledger in memory. */
 import { onTestFinished } from 'vitest'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { FakeLedger } from '../fake-ledger.ts'
 
 export const LIST = {

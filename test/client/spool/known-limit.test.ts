@@ -5,8 +5,8 @@ import { MIB } from '../../../src/base/units.ts'
 import { prepareSend } from '../../../src/client/send/send.ts'
 import { SpoolStore } from '../../../src/client/spool/spool-store.ts'
 import { Spooler } from '../../../src/client/spool/spooler.ts'
-import { settle } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 import { ADDRESSES, dropped, fakeGroup, OK } from '../fake-group.ts'
 
 const RAISED_BYTES = 5 * MIB

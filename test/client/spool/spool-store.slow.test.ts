@@ -8,7 +8,7 @@ import { Prng } from '../../../src/base/prng.ts'
 import { prepareSend, type Send } from '../../../src/client/send/send.ts'
 import { BLOCK_BYTES, SpoolStore, topicKeyOf } from '../../../src/client/spool/spool-store.ts'
 import { NodeDisk } from '../../../src/store/node-disk.ts'
-import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+import { SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
 
 const LIMIT = 1_000 * BLOCK_BYTES
 

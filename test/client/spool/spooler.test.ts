@@ -9,10 +9,10 @@ import { BLOCK_BYTES, SpoolStore } from '../../../src/client/spool/spool-store.t
 import { Spooler } from '../../../src/client/spool/spooler.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
-import { settle } from '../../support/manual-clock.ts'
-import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
 import { dropped, fakeGroup, OK } from '../fake-group.ts'
-import { until } from '../../support/stepped-clock.ts'
+import { until } from '../../support/simulated/stepped-clock.ts'
 
 /** A client whose broker starts out down, refuses the id `bad`, and does not deduplicate. */
 async function start(disk: SimDisk, clientId = 'first', bytesMax = 10_000 * BLOCK_BYTES, initial = {}) {

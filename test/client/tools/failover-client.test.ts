@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { BrokerError, type ErrorCode, type Outcome } from '../../../src/base/errors.ts'
 import { FailoverClient } from '../../../src/client/tools/failover-client.ts'
 import type { ServiceClient } from '../../../src/rpc/client.ts'
-import { steppedClock } from '../../support/stepped-clock.ts'
+import { steppedClock } from '../../support/simulated/stepped-clock.ts'
 
 type Calls = {
   readonly Ask: { readonly request: { readonly what: string }; readonly response: { readonly by: string } }

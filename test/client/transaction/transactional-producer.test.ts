@@ -4,7 +4,7 @@ import { BACKUP_AFTER_MS } from '../../../src/client/calls/backup-attempt.ts'
 import type { TransactionalProducerOptions } from '../../../src/client/index.ts'
 import { TopicTransactions } from '../../../src/client/transaction/transactional-producer.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { ADDRESSES, type Call, fakeGroup, OK } from '../fake-group.ts'
 
 function open(answer: (call: Call) => unknown, options: Partial<TransactionalProducerOptions> = {}) {

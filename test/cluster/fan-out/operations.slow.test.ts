@@ -35,7 +35,7 @@ import { withGroup } from '../../../src/base/cluster/group-handle.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import { callsOf, codecOf } from '../../../src/rpc/protos.ts'
 import { knownGroup } from '../../broker/machine/support/cluster.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 import { openFrame } from '../../../src/routing/calls/envelope.ts'
 
 /** A group's reply to each method, by name. Any other call fails as it does in a group that is down. `learners` answers an exchange of subscriptions. */

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { copyCatalog } from '../../../src/cluster/growth/catalog-copy.ts'
 import type { ClusterAccess } from '../../../src/cluster/growth/survey.ts'
 import { entryOf } from '../../auth/support/world.ts'
-import { groupRequest } from '../../support/sim-broker.ts'
+import { groupRequest } from '../../support/simulated/sim-broker.ts'
 import { World } from './world.ts'
 
 test('a policy with an Mqtt resource is copied', async () => {

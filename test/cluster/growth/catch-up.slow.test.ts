@@ -8,7 +8,7 @@ import {
   MESSAGE_TYPE_FIFO,
   MESSAGE_TYPE_NORMAL,
 } from '../../../src/broker/machine/index.ts'
-import { bodyText, groupRequest, message, requestKey } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, message, requestKey } from '../../support/simulated/sim-broker.ts'
 import { NEVER, World } from './world.ts'
 
 const CHANGE = { fenceMs: 200, dryRun: false }

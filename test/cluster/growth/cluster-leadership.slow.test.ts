@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { NEVER_ABORTED, type Signal } from '../../../src/base/signal.ts'
 import { untilLeadingInCluster } from '../../../src/cluster/growth/cluster-leadership.ts'
 import { ChangeSignal } from '../../../src/routing/change-signal.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 
 test.each([
   [['join', 'elect']],

@@ -1,6 +1,6 @@
 /** AMQP state stays in its broker group when a cluster changes. */
 import { expect, test } from 'vitest'
-import { catalogSummary } from '../../../src/health/status/describe-cluster.ts'
+import { catalogSummary } from '../../../src/health/status/cluster/describe-cluster.ts'
 import type { Request } from '../../../src/broker/machine/amqp/operations.ts'
 import { MESSAGE_TYPE_NORMAL, TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
 import { NEVER, World } from './world.ts'

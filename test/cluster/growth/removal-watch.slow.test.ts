@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { watchRemoval } from '../../../src/cluster/growth/removal-watch.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 test('the need to rejoin is logged once each time that the group becomes outdated', async () => {
   const logger = new QuietLogger()

@@ -1,9 +1,9 @@
 /** Join, sync, extend and rejoin give every group the cluster's settings and quotas. */
 import { expect, test } from 'vitest'
-import { catalogSummary } from '../../../src/health/status/describe-cluster.ts'
+import { catalogSummary } from '../../../src/health/status/cluster/describe-cluster.ts'
 import { isolationSetting, type SettingChange } from '../../../src/base/attributes/settings.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
-import { requestKey } from '../../support/sim-broker.ts'
+import { requestKey } from '../../support/simulated/sim-broker.ts'
 import { NEVER, World } from './world.ts'
 
 const HOURS = { scope: 'group', name: '', key: 'retention.hours', value: 100 } as const

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest'
 import { FILTER_BUSY_MS_MAX } from '../../../src/base/limits.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
-import { bodyText, message } from '../../support/sim-broker.ts'
+import { bodyText, message } from '../../support/simulated/sim-broker.ts'
 import { ROUND_MS, start } from './subscription-scene.ts'
 
 async function startReleasing() {

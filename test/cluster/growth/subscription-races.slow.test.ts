@@ -1,7 +1,7 @@
 /** Deletions, ended holds and recorded pulls, where they meet running consumers, restores and older broker groups. */
 import { expect, test, vi } from 'vitest'
-import { localCopy } from '../../../src/broker/consume/cluster-start.ts'
-import { catalogSummary } from '../../../src/health/status/describe-cluster.ts'
+import { localCopy } from '../../../src/broker/consume/offsets/cluster-start.ts'
+import { catalogSummary } from '../../../src/health/status/cluster/describe-cluster.ts'
 import { RETENTION_MS, ROUND_MS, start } from './subscription-scene.ts'
 import { NEVER } from './world.ts'
 

@@ -4,7 +4,7 @@ import { HOUR_MS } from '../../../src/base/units.ts'
 import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
 import { requireSubscription } from '../../../src/broker/subscription/subscription-checks.ts'
 import * as fanOut from '../../../src/cluster/fan-out/subscriptions.ts'
-import { bodyText, groupRequest, message, requestKey } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, message, requestKey } from '../../support/simulated/sim-broker.ts'
 import { World } from './world.ts'
 
 export const atLevel = (level) => ({

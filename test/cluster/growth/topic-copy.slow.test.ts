@@ -1,6 +1,6 @@
 /** A forward runs in every group that has its source, however the group got it. */
 import { expect, test } from 'vitest'
-import { catalogSummary } from '../../../src/health/status/describe-cluster.ts'
+import { catalogSummary } from '../../../src/health/status/cluster/describe-cluster.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
 import { NEVER, World } from './world.ts'
 

@@ -15,12 +15,12 @@ import type {
   RecordGroupsRequest,
   SyncGroupsRequest,
 } from '../../../src/rpc/generated/cluster-types.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
-import { SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
+import { SimBroker, type SimBrokerOptions } from '../../support/simulated/sim-broker.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 import { type StandbyPosition, serveSteps } from '../../../src/cluster/growth/steps.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
-import { steppedClock } from '../../support/stepped-clock.ts'
+import { steppedClock } from '../../support/simulated/stepped-clock.ts'
 
 export const SALT = 'sixteen-characters'
 export const NEVER = new AbortController().signal

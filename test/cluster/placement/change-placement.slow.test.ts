@@ -8,7 +8,7 @@ import {
 import type { Placement } from '../../../src/base/cluster/broker-groups.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { keyOf, place, placement } from '../../broker/machine/support/cluster.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { NAMES, World } from './world.ts'
 
 const DOWN = new BrokerError('NO_LEADER', 'the group is down', { outcome: 'unknown' })

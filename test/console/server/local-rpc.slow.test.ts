@@ -5,7 +5,7 @@ import { LocalRpc } from '../../../src/console/server/local-rpc.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
 import type { FlowMethod, Method } from '../../../src/rpc/service.ts'
 import { failureOf } from '../../../src/rpc/status.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 
 const READ = 'dledger.v1.Ledger/Read'
 const APPEND = 'dledger.v1.Ledger/Append'

@@ -1,7 +1,7 @@
 import { connect } from 'node:net'
 import { expect, test } from 'vitest'
 import { STALLED_MS } from '../../../src/rpc/limits/byte-budget.ts'
-import { until } from '../../support/stepped-clock.ts'
+import { until } from '../../support/simulated/stepped-clock.ts'
 import { ConsoleWorld } from './support/console-world.ts'
 
 const MIB = 1024 * 1024

@@ -4,7 +4,7 @@ import { DONE, type Operation, type Result } from '../../../src/broker/machine/m
 import { BatchStream, type BatchStreamOptions } from '../../../src/core/holder/batch-stream.ts'
 import type { Publication } from '../../../src/broker/message/mqtt-message.ts'
 import { ENDED, MQTT_BATCHES } from '../../../src/frontends/mqtt/session/batches.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 
 function streamOn(submit: BatchStreamOptions<Operation<Publication>, Result>['store']['submit']) {
   const clock = new ManualClock()

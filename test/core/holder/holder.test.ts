@@ -5,7 +5,7 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import { Scheduler } from '../../../src/base/scheduler.ts'
 import { Holder } from '../../../src/core/holder/holder.ts'
 import { MQTT_BATCHES } from '../../../src/frontends/mqtt/session/batches.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 /** A protocol without connections. */
 class ReadingHolder extends Holder<never, never, object, never> {

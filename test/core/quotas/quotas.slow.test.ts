@@ -9,8 +9,8 @@ import { ASSIGNMENT_MS, QuotaExchange, ROUND_MS } from '../../../src/core/quotas
 import { quotaMetrics, quotaWarnings } from '../../../src/core/quotas/quota-reports.ts'
 import { Quotas } from '../../../src/core/quotas/quotas.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 
 const IDS = [1, 2, 3]
 const STEP_MS = 100

@@ -8,7 +8,7 @@ import {
   REMAINING_MS_MIN,
 } from '../../../src/core/quotas/refusal-pacer.ts'
 import { CALLS_PER_CONNECTION_MAX } from '../../../src/rpc/transport/transport.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 
 test('refusals are released together, when the first has waited for the whole delay', async () => {
   const clock = new ManualClock()

@@ -7,7 +7,7 @@ import { IDLE_TICKS } from '../../../src/dledger/link-health/idle-link.ts'
 import { LinkMonitor } from '../../../src/dledger/link-health/link-monitor.ts'
 import { Connection } from '../../../src/dledger/peers/connection.ts'
 import { FrameKind } from '../../../src/dledger/peers/frame-codec.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 const SLOTS = 8
 const BULK = 6

@@ -7,7 +7,7 @@ import {
   type PeerConnections,
 } from '../../../src/dledger/link-health/link-monitor.ts'
 import { decodeKeepalive, encodeKeepalive } from '../../../src/dledger/peers/keepalive-codec.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 const PEER = nodeId(2)
 const PLAIN = {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Probation } from '../../../src/dledger/link-health/probation.ts'
-import { QuietLogger, settle } from '../../support/manual-clock.ts'
+import { QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
 
 const KIB = 1024
 

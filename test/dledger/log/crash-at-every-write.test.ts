@@ -1,6 +1,6 @@
 /** A member that loses its power at any write to its log or its tables: what it acknowledged is there, in the same state. */
 import { expect, test } from 'vitest'
-import { SimGroup, type SimMember, TINY } from '../../support/sim-group.ts'
+import { SimGroup, type SimMember, TINY } from '../../support/simulated/sim-group.ts'
 
 const COMMANDS = 12
 const STATE_KEY = new Uint8Array([1])

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { logIndex } from '../../../src/base/brand.ts'
 import { mergeChanges } from '../../../src/dledger/log/disk-log.ts'
-import { append, bodyOf, openLog, prepare, WRITE_MAX } from '../../support/log-harness.ts'
-import { type DiskOperation, SimDisk } from '../../support/sim-disk.ts'
+import { append, bodyOf, openLog, prepare, WRITE_MAX } from '../../support/simulated/log-harness.ts'
+import { type DiskOperation, SimDisk } from '../../support/simulated/sim-disk.ts'
 
 /** The operations on segment files and folders, as `kind` or `kind file`. */
 function traceOf(disk: SimDisk): string[] {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { logIndex } from '../../../src/base/brand.ts'
 import { EntryBodies } from '../../../src/dledger/log/entry-bodies.ts'
-import { append, bodyOf, openLog } from '../../support/log-harness.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { append, bodyOf, openLog } from '../../support/simulated/log-harness.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 test('entries that are not in memory are read together, over no-ops and segments, and come each as it is', async () => {
   const disk = new SimDisk()

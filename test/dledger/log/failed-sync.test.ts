@@ -1,7 +1,7 @@
 /** The first failed fsync of Raft state ends the member, before anything that depends on it leaves. */
 import { expect, test } from 'vitest'
-import { SimDiskError } from '../../support/sim-disk.ts'
-import { SimGroup } from '../../support/sim-group.ts'
+import { SimDiskError } from '../../support/simulated/sim-disk.ts'
+import { SimGroup } from '../../support/simulated/sim-group.ts'
 
 test.each(['write', 'sync'] as const)(
   'a vote whose %s fails never leaves: the member stops and elects nobody',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { append, bodyOf, openLog } from '../../support/log-harness.ts'
-import { settle } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { append, bodyOf, openLog } from '../../support/simulated/log-harness.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const KIB = 1024
 

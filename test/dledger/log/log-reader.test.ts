@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { logIndex, logPosition } from '../../../src/base/brand.ts'
 import type { LogStore } from '../../../src/dledger/log/log-store.ts'
-import { append, bodyOf, openLog, prepare } from '../../support/log-harness.ts'
-import { settle } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { append, bodyOf, openLog, prepare } from '../../support/simulated/log-harness.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 /** Ten records over three segments, none of them in memory. */
 async function cold(): Promise<{ disk: SimDisk; log: LogStore; whole: Buffer }> {

@@ -11,9 +11,9 @@ import {
   SEGMENT,
   textOf,
   WRITE_MAX,
-} from '../../support/log-harness.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
-import { SimCrash, SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+} from '../../support/simulated/log-harness.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
+import { SimCrash, SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
 
 /** What may be in the log after a crash: at least `kept`, and what follows is a prefix of one of `tails`. */
 interface Durable {

@@ -3,8 +3,8 @@ import { logIndex, logPosition, term } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { LOG_BASE_PATH } from '../../../src/dledger/log/log-base.ts'
 import type { LogStore } from '../../../src/dledger/log/log-store.ts'
-import { append, bodyOf, openLog, prepare, SEGMENT, segmentsOf } from '../../support/log-harness.ts'
-import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+import { append, bodyOf, openLog, prepare, SEGMENT, segmentsOf } from '../../support/simulated/log-harness.ts'
+import { SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
 
 let disk: SimDisk
 let log: LogStore

@@ -17,9 +17,9 @@ import {
   SEGMENT,
   segmentsOf,
   WRITE_MAX,
-} from '../../support/log-harness.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
-import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+} from '../../support/simulated/log-harness.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
 
 const bodies = (name: string, count: number, size: number): Uint8Array[] =>
   Array.from({ length: count }, (_, i) => bodyOf(`${name}${i}`, size))

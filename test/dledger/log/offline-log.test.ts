@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { openOfflineLog } from '../../../src/dledger/log/offline-log.ts'
-import { SimGroup, TINY } from '../../support/sim-group.ts'
+import { SimGroup, TINY } from '../../support/simulated/sim-group.ts'
 
 const LIMITS = { recordBytesMax: 2048, writeBytesMax: 4096 }
 

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { logIndex, nodeId } from '../../../src/base/brand.ts'
 import { readSegmentIndex } from '../../../src/dledger/log/files/segment-index.ts'
-import { bodyOf, openLog, SEGMENT } from '../../support/log-harness.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { bodyOf, openLog, SEGMENT } from '../../support/simulated/log-harness.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const FORMATS = join(import.meta.dirname, '..', '..', 'formats')
 

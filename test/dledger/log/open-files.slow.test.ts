@@ -13,7 +13,7 @@ import { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
 import { IncomingSnapshot } from '../../../src/dledger/snapshot/incoming-snapshot.ts'
 import { NodeDisk } from '../../../src/store/node-disk.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 const logger = pino({ enabled: false })
 const clock = new ManualClock()

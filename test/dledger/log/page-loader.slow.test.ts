@@ -8,9 +8,9 @@ import { RECORD_HEADER_BYTES } from '../../../src/dledger/log/files/record-codec
 import { segmentIndexPath, segmentPath } from '../../../src/dledger/log/files/segment.ts'
 import { RecordIndex } from '../../../src/dledger/log/log-index.ts'
 import type { LogStore } from '../../../src/dledger/log/log-store.ts'
-import { allBytes, append, bodyOf, contentOf, openLog, SEGMENT } from '../../support/log-harness.ts'
-import { openRepairing, serveOf, sourceOf } from '../../support/log-peers.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { allBytes, append, bodyOf, contentOf, openLog, SEGMENT } from '../../support/simulated/log-harness.ts'
+import { openRepairing, serveOf, sourceOf } from '../../support/simulated/log-peers.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 /** One page in the cache, and no settled page in the tail but the last. */
 const TIGHT = { indexLimits: { pageRecords: 4, tailBytesMax: 0, cacheBytesMax: 0 } }

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { logIndex } from '../../../src/base/brand.ts'
-import { append, bodyOf, openLog, prepare } from '../../support/log-harness.ts'
-import { settle } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { append, bodyOf, openLog, prepare } from '../../support/simulated/log-harness.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const KIB = 1024
 const RECORDS = 600

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { segmentPath, segmentStart } from '../../../src/dledger/log/files/segment.ts'
 import { keepBallast, makeRoomForLock, makeRoomForStart } from '../../../src/dledger/log/start-space.ts'
 import { RetentionWorld, SEGMENT_BYTES } from '../../broker/support/retention-world.ts'
-import { withLogDisk } from '../../support/log-disk.ts'
+import { withLogDisk } from '../../support/simulated/log-disk.ts'
 
 test('a start deletes the ballast only on a full disk, and then nothing else', async () => {
   const { disk, clock, logger } = (await RetentionWorld.start()).sim

@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { term } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { append, bodyOf, openLog } from '../../support/log-harness.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { append, bodyOf, openLog } from '../../support/simulated/log-harness.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 describe('a torn tail', () => {
   async function torn(): Promise<SimDisk> {

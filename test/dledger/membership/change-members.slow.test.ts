@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { logIndex, nodeId } from '../../../src/base/brand.ts'
 import type { DLedgerServer } from '../../../src/dledger/server.ts'
 import type { ChangeOutcome } from '../../../src/raft/index.ts'
-import { SimGroup, type SimMember, TINY } from '../../support/sim-group.ts'
+import { SimGroup, type SimMember, TINY } from '../../support/simulated/sim-group.ts'
 
 function serverOf(member: SimMember): DLedgerServer<string> {
   if (member.server === null) throw new Error('the member is down')

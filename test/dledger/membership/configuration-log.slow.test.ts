@@ -5,8 +5,8 @@ import { encodeConfiguration } from '../../../src/dledger/membership/configurati
 import { LOG_BASE_PATH } from '../../../src/dledger/log/log-base.ts'
 import type { LogStore } from '../../../src/dledger/log/log-store.ts'
 import type { Configuration } from '../../../src/raft/index.ts'
-import { allBytes, append, bodyOf, openLog, SEGMENT } from '../../support/log-harness.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { allBytes, append, bodyOf, openLog, SEGMENT } from '../../support/simulated/log-harness.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const FOUR = configuration([1, 2, 3], [4])
 const SWAPPED = configuration([1, 2, 4], [], [1, 2, 3])

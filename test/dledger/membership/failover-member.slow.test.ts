@@ -21,9 +21,9 @@ import { RecordsGone } from '../../../src/dledger/repair/records-gone.ts'
 import { openOrFetchSnapshot } from '../../../src/dledger/snapshot/snapshot-fetcher.ts'
 import { isSnapshotReceived } from '../../../src/dledger/snapshot/snapshot-install.ts'
 import { readCheckpointIndex, removeCheckpoint } from '../../../src/dledger/tables/checkpoint-file.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
-import { ListMachine, SimGroup, type SimMember, TINY } from '../../support/sim-group.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
+import { ListMachine, SimGroup, type SimMember, TINY } from '../../support/simulated/sim-group.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 
 type Three = [SimMember, SimMember, SimMember]
 

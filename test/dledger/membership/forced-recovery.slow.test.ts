@@ -4,8 +4,8 @@ import { Prng } from '../../../src/base/prng.ts'
 import { nextEpoch, successorOf } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { forceSingleVoter } from '../../../src/dledger/membership/forced-recovery.ts'
 import { type Identity, IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
-import { QuietLogger, settle } from '../../support/manual-clock.ts'
-import { SimGroup, type SimMember } from '../../support/sim-group.ts'
+import { QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { SimGroup, type SimMember } from '../../support/simulated/sim-group.ts'
 
 const SHAPE = { segmentBytes: 1 << 25, recordBytesMax: 1 << 20, writeBytesMax: 1 << 21 }
 const TEXTS = ['a', 'b', 'c']

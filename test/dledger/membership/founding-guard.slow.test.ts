@@ -5,8 +5,8 @@ import { IDENTITY_PATH } from '../../../src/base/identity-path.ts'
 import { IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
 import type { ConnectionEvent } from '../../../src/dledger/peers/index.ts'
 import { FOUNDING_WAIT_MS, FoundingGuard } from '../../../src/dledger/membership/founding-guard.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const EXPECTED = { clusterId: 'prod', group: 'g', memberId: nodeId(1), members: [1, 2, 3].map(nodeId) }
 const OUT = { channel: 'raft', direction: 'out' } as const

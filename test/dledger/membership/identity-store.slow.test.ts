@@ -3,7 +3,7 @@ import { nodeId } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { IDENTITY_PATH } from '../../../src/base/identity-path.ts'
 import { IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
-import { SimCrash, SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+import { SimCrash, SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
 
 const EXPECTED = {
   clusterId: 'c-1',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { OverriddenAddresses } from '../../../src/dledger/membership/overridden-addresses.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 test('each address that the log overrides is reported once, with the command that applies it', () => {
   const remedies: unknown[] = []

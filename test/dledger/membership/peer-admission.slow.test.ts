@@ -5,7 +5,7 @@ import { KnownMembers } from '../../../src/dledger/membership/known-members.ts'
 import { encodeDetails } from '../../../src/dledger/membership/member-details.ts'
 import type { PeerGreeting } from '../../../src/dledger/peers/index.ts'
 import { PeerAdmission } from '../../../src/dledger/membership/peer-admission.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const FOUNDERS = [1, 2, 3].map(nodeId)
 const OWN = { folderId: 'own' }

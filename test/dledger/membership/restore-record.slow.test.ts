@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { utf8 } from '../../../src/base/bytes.ts'
 import { readRestoredStateTime, writeRestoreRecord } from '../../../src/dledger/membership/restore-record.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 async function diskWith(bytes: Uint8Array): Promise<SimDisk> {
   const disk = new SimDisk()

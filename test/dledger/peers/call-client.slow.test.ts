@@ -5,7 +5,7 @@ import { CallClient } from '../../../src/dledger/peers/call-client.ts'
 import { errorBody, numberHead, readCall, readCancel } from '../../../src/dledger/peers/call-codec.ts'
 import { FrameKind } from '../../../src/dledger/peers/frame-codec.ts'
 import { Pair, until } from './harness.ts'
-import { steppedClock } from '../../support/stepped-clock.ts'
+import { steppedClock } from '../../support/simulated/stepped-clock.ts'
 
 const soon = { timeoutMs: 10_000 }
 const lost = new BrokerError('NO_LEADER', 'lost', { outcome: 'unknown' })

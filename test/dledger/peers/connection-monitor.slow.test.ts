@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { ConnectionMonitor } from '../../../src/dledger/peers/connection-monitor.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 test('a refusal of a connected peer is reported only while it recurs', () => {
   const clock = new ManualClock()

@@ -17,7 +17,7 @@ import {
 } from '../../../src/dledger/peers/api.ts'
 import { Connection } from '../../../src/dledger/peers/connection.ts'
 import { PeerTransport } from '../../../src/dledger/peers/transport.ts'
-import { steppedClock, until } from '../../support/stepped-clock.ts'
+import { steppedClock, until } from '../../support/simulated/stepped-clock.ts'
 
 export { until }
 

@@ -13,7 +13,7 @@ import {
 } from '../../../src/dledger/peers/greeting-codec.ts'
 import { PENDING_SOCKETS_MAX } from '../../../src/dledger/peers/listener.ts'
 import { A, B, identityOf, type Member, Net, until } from './harness.ts'
-import { elapse, steppedClock } from '../../support/stepped-clock.ts'
+import { elapse, steppedClock } from '../../support/simulated/stepped-clock.ts'
 
 /** Somebody who speaks bytes to a member: what it heard, and whether the member ended the connection. */
 class PendingSocket {

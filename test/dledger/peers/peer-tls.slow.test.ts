@@ -10,7 +10,7 @@ import type { PeerCredentials, PeerTls } from '../../../src/dledger/peers/peer-t
 import { memberCertificateFault } from '../../../src/rpc/tls/member-certificate.ts'
 import { createPki, memberOf } from '../../support/test-pki.ts'
 import { A, B, type Member, Net, until } from './harness.ts'
-import { steppedClock } from '../../support/stepped-clock.ts'
+import { steppedClock } from '../../support/simulated/stepped-clock.ts'
 
 type Mode = PeerTls['mode'] | 'off'
 type Kind = 'member' | 'renewed' | 'client' | 'server' | 'otherGroup' | 'otherCluster' | 'otherCa' | 'expired'

@@ -5,7 +5,7 @@ import {
   UNREACHABLE_GRACE_MS,
   UNREACHABLE_REPEAT_MS,
 } from '../../../src/dledger/peers/reachability-log.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 function phrasesOfOutage(ms: number): string[] {
   const [clock, logger] = [new ManualClock(), new QuietLogger()]

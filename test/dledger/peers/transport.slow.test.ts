@@ -3,7 +3,7 @@ import { InvariantError } from '../../../src/base/assert.ts'
 import { crc32 } from '../../../src/base/crc32.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { A, B, C, identityOf, Net, SILENCE_MS, until } from './harness.ts'
-import { elapse, steppedClock } from '../../support/stepped-clock.ts'
+import { elapse, steppedClock } from '../../support/simulated/stepped-clock.ts'
 
 function text(value: string): Uint8Array {
   return new TextEncoder().encode(value)

@@ -4,8 +4,8 @@ import { Writer } from '../../../src/base/bytes.ts'
 import { parseHeader } from '../../../src/dledger/log/files/record-codec.ts'
 import { encodeAppend } from '../../../src/dledger/peers/index.ts'
 import { ReferenceResolver } from '../../../src/dledger/relay/reference-resolver.ts'
-import { QuietLogger, settle } from '../../support/manual-clock.ts'
-import { SimGroup } from '../../support/sim-group.ts'
+import { QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { SimGroup } from '../../support/simulated/sim-group.ts'
 
 /** The records 1 to 4 of a real log, by index. */
 const RECORDS = await (async () => {

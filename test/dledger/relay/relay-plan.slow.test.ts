@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { encodeDetails } from '../../../src/dledger/membership/member-details.ts'
 import { RelayPlan } from '../../../src/dledger/relay/relay-plan.ts'
 import { neighboursOf, standbySites } from '../../../src/dledger/relay/standby-sites.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 const COMMON = { peer: '', client: '', folderId: '', goal: 'standby', replaces: 0 }
 const configurationOf = (...sites: string[]) => ({

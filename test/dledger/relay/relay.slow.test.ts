@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { logIndex, nodeId, term } from '../../../src/base/brand.ts'
 import { encodeDetails } from '../../../src/dledger/membership/member-details.ts'
 import { encodeReference } from '../../../src/dledger/relay/append-reference.ts'
-import { SimGroup, TINY } from '../../support/sim-group.ts'
+import { SimGroup, TINY } from '../../support/simulated/sim-group.ts'
 
 async function twoSites(sizes?: typeof TINY) {
   const group = await SimGroup.start(1, 1, sizes)

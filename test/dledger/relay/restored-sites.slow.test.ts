@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { encodeDetails } from '../../../src/dledger/membership/member-details.ts'
-import { SimGroup } from '../../support/sim-group.ts'
+import { SimGroup } from '../../support/simulated/sim-group.ts'
 
 /** Two members were standbys in the saved group, and all three found the restored one. */
 async function restored() {

@@ -5,9 +5,9 @@ import { DOUBT_PATH, DoubtFile } from '../../../src/dledger/repair/doubt-file.ts
 import { LOG_BASE_PATH } from '../../../src/dledger/log/log-base.ts'
 import { META_PATH, MetaStore } from '../../../src/dledger/log/files/meta-store.ts'
 import { SYNCED_MARK_PATH } from '../../../src/dledger/log/files/synced-mark.ts'
-import { append, bodyOf, openLog, SEGMENT } from '../../support/log-harness.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
-import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+import { append, bodyOf, openLog, SEGMENT } from '../../support/simulated/log-harness.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
+import { SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
 
 const SECTOR = 4096
 let disk: SimDisk

@@ -12,9 +12,9 @@ import { Prng } from '../../../src/base/prng.ts'
 import { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { RECORD_HEADER_BYTES } from '../../../src/dledger/log/files/record-codec.ts'
 import { NodeDisk } from '../../../src/store/node-disk.ts'
-import { repairFrom, serveOf, sourceOf } from '../../support/log-peers.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
-import { steppedClock } from '../../support/stepped-clock.ts'
+import { repairFrom, serveOf, sourceOf } from '../../support/simulated/log-peers.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
+import { steppedClock } from '../../support/simulated/stepped-clock.ts'
 
 const FLIPS = 500
 const RECORDS = 3_000

@@ -7,9 +7,9 @@ import { expect, test } from 'vitest'
 import { logIndex } from '../../../src/base/brand.ts'
 import { utf8Text } from '../../../src/base/bytes.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { segmentsOf } from '../../support/log-harness.ts'
-import { settle } from '../../support/manual-clock.ts'
-import { SimGroup, type SimMember } from '../../support/sim-group.ts'
+import { segmentsOf } from '../../support/simulated/log-harness.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
+import { SimGroup, type SimMember } from '../../support/simulated/sim-group.ts'
 
 const SIZES = { segmentBytes: 8192, recordBytesMax: 4096, writeBytesMax: 6000, tailCacheBytesMax: 700 }
 const ROUNDS = 12

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import { abandonDoubt, readDoubt } from '../../../src/dledger/repair/doubt-file.ts'
 import { encodeSlot } from '../../../src/dledger/log/files/slot-pair.ts'
 import { SYNCED_MARK_MAGIC, SYNCED_MARK_PATH } from '../../../src/dledger/log/files/synced-mark.ts'
-import { QuietLogger, settle } from '../../support/manual-clock.ts'
-import { SimGroup, type SimMember } from '../../support/sim-group.ts'
+import { QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { SimGroup, type SimMember } from '../../support/simulated/sim-group.ts'
 
 const SEGMENT_BYTES = 1 << 25
 const SEGMENT = 'log/00000000000000000000.segment'

@@ -6,12 +6,18 @@ import { Prng } from '../../../src/base/prng.ts'
 import type { LogSource } from '../../../src/dledger/repair/repair-codec.ts'
 import type { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { RecordsGone } from '../../../src/dledger/repair/records-gone.ts'
-import { append, bodyOf, contentOf, openLog, segmentsOf } from '../../support/log-harness.ts'
-import { openRepairing, repairFrom, serveOf, type Serve, sourceOf } from '../../support/log-peers.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
-import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+import { append, bodyOf, contentOf, openLog, segmentsOf } from '../../support/simulated/log-harness.ts'
+import {
+  openRepairing,
+  repairFrom,
+  serveOf,
+  type Serve,
+  sourceOf,
+} from '../../support/simulated/log-peers.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
 
-import { expectRepaired, filled, flip, paths } from '../../support/damaged-log.ts'
+import { expectRepaired, filled, flip, paths } from '../../support/simulated/damaged-log.ts'
 
 /** Opens the log, lets a minute pass and gives up: true when it waited all the time. */
 async function waits(disk: SimDisk, ...peers: readonly (Serve | undefined)[]): Promise<boolean> {

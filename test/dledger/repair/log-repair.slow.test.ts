@@ -3,12 +3,12 @@ import { describe, expect, test } from 'vitest'
 import { logIndex } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { append, bodyOf, contentOf, openLog, segmentsOf } from '../../support/log-harness.ts'
-import { openRepairing, serveOf, type Serve, sourceOf } from '../../support/log-peers.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
-import { SimCrash, SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+import { append, bodyOf, contentOf, openLog, segmentsOf } from '../../support/simulated/log-harness.ts'
+import { openRepairing, serveOf, type Serve, sourceOf } from '../../support/simulated/log-peers.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
+import { SimCrash, SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
 
-import { expectRepaired, filled, flip, isLast, paths } from '../../support/damaged-log.ts'
+import { expectRepaired, filled, flip, isLast, paths } from '../../support/simulated/damaged-log.ts'
 
 describe('below the synced mark', () => {
   test('a flipped bit anywhere is repaired from a peer, header, body and reserved bytes alike', async () => {

@@ -1,7 +1,7 @@
 /** A log that ends too early with a whole record looks sound at a start: the leader finds what is missing. */
 import { expect, test } from 'vitest'
 import { logIndex } from '../../../src/base/brand.ts'
-import { type SimMember, SimGroup } from '../../support/sim-group.ts'
+import { type SimMember, SimGroup } from '../../support/simulated/sim-group.ts'
 
 const MARK = 'log/synced'
 

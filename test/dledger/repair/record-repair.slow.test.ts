@@ -5,10 +5,23 @@ import { utf8Text } from '../../../src/base/bytes.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { RECORD_HEADER_BYTES } from '../../../src/dledger/log/files/record-codec.ts'
-import { append, bodyOf, contentOf, openLog, prepare, segmentsOf } from '../../support/log-harness.ts'
-import { openRepairing, repairFrom, serveOf, type Serve, sourceOf } from '../../support/log-peers.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
-import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+import {
+  append,
+  bodyOf,
+  contentOf,
+  openLog,
+  prepare,
+  segmentsOf,
+} from '../../support/simulated/log-harness.ts'
+import {
+  openRepairing,
+  repairFrom,
+  serveOf,
+  type Serve,
+  sourceOf,
+} from '../../support/simulated/log-peers.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
 
 const FIRST = 'log/00000000000000000000.segment'
 

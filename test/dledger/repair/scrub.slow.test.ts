@@ -6,10 +6,10 @@ import { SCRUB_BYTES_PER_SECOND_MAX } from '../../../src/base/limits.ts'
 import type { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { type CheckedRecords, Scrub, type ScrubbedLog } from '../../../src/dledger/repair/scrub.ts'
 import { SCRUB_PATH, ScrubFile } from '../../../src/dledger/repair/scrub-file.ts'
-import { append, bodyOf, openLog, segmentsOf } from '../../support/log-harness.ts'
-import { openRepairing, serveOf, sourceOf } from '../../support/log-peers.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { append, bodyOf, openLog, segmentsOf } from '../../support/simulated/log-harness.ts'
+import { openRepairing, serveOf, sourceOf } from '../../support/simulated/log-peers.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const PERIOD_MS = 100_000
 const RECORD_BYTES = 100_000

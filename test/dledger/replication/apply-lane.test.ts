@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { type LogIndex, logIndex, logPosition } from '../../../src/base/brand.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
 import { ApplyLane, type EntryBody } from '../../../src/dledger/replication/apply-lane.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
-import { ListMachine } from '../../support/sim-group.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
+import { ListMachine } from '../../support/simulated/sim-group.ts'
 
 interface Lane {
   readonly lane: ApplyLane<string>

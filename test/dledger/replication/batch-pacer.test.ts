@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ENTRY_BYTES_TARGET, UNCOMMITTED_BYTES_MAX } from '../../../src/base/limits.ts'
 import { BatchPacer, DEFERRAL_MS_MAX } from '../../../src/dledger/replication/batch-pacer.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 function paced(limit = Infinity): {
   readonly clock: ManualClock

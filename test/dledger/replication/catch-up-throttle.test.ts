@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { type LogIndex, logIndex, type LogPosition, nodeId } from '../../../src/base/brand.ts'
 import { CatchUpThrottle } from '../../../src/dledger/replication/catch-up-throttle.ts'
 import type { PeerProgress } from '../../../src/raft/types.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 const MIB = 1024 * 1024
 const SECOND = 1_000

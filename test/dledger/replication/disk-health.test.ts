@@ -4,7 +4,7 @@ import {
   diskHealthProblems,
   HUNG_WRITE_MS,
 } from '../../../src/dledger/replication/disk-health.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 let clock: ManualClock
 let health: DiskHealth

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import { logIndex, term } from '../../../src/base/brand.ts'
 import { decodeIncoming } from '../../../src/dledger/replication/incoming.ts'
 import { encodeAppend, encodeMessage } from '../../../src/dledger/peers/index.ts'
-import { allBytes, append, bodyOf, openLog } from '../../support/log-harness.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { allBytes, append, bodyOf, openLog } from '../../support/simulated/log-harness.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 /** An append of three records as it goes over the wire, which says that it holds `count`. */
 async function appendOf(

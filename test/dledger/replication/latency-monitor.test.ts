@@ -3,7 +3,7 @@ import { type LogIndex, logIndex, nodeId, term } from '../../../src/base/brand.t
 import { LatencyMonitor } from '../../../src/dledger/replication/latency-monitor.ts'
 import type { RaftStatus } from '../../../src/raft/types.ts'
 import { solo } from '../../raft/solo.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 let clock: ManualClock
 let logger: QuietLogger

@@ -1,6 +1,6 @@
 /** Links that are dead in one direction only: the group must go on (full omission is worse than a clean cut). */
 import { expect, test } from 'vitest'
-import { SimGroup } from '../../support/sim-group.ts'
+import { SimGroup } from '../../support/simulated/sim-group.ts'
 
 const IDS = [1, 2, 3]
 const LINKS = IDS.flatMap((from) => IDS.filter((to) => to !== from).map((to) => `${from}>${to}`))

@@ -5,9 +5,9 @@ import { decodeRaft } from '../../../src/dledger/peers/index.ts'
 import type { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { PeerSender } from '../../../src/dledger/replication/peer-sender.ts'
 import type { Input, OutMessage } from '../../../src/raft/types.ts'
-import { append, bodyOf, openLog } from '../../support/log-harness.ts'
-import { QuietLogger, settle } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { append, bodyOf, openLog } from '../../support/simulated/log-harness.ts'
+import { QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const PEER = nodeId(2)
 const OTHER = nodeId(3)

@@ -2,8 +2,8 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { term } from '../../../src/base/brand.ts'
 import { type Acceptance, type RunStart, splitRecords } from '../../../src/dledger/replication/record-run.ts'
-import { allBytes, append, bodyOf, openLog } from '../../support/log-harness.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { allBytes, append, bodyOf, openLog } from '../../support/simulated/log-harness.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const SHAPE = { segmentBytes: 4096, recordBytesMax: 1024, writeBytesMax: 2048 }
 const START: RunStart = { index: 0, end: 0, chain: 0, term: 0 }

@@ -1,6 +1,6 @@
 /** Links that need longer for one append than an election takes. */
 import { expect, test } from 'vitest'
-import { SimGroup } from '../../support/sim-group.ts'
+import { SimGroup } from '../../support/simulated/sim-group.ts'
 
 const MIB = 1024 * 1024
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Ticker } from '../../../src/dledger/replication/ticker.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 function started(ticksUntilDue: number) {
   const clock = new ManualClock()

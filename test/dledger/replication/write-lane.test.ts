@@ -3,7 +3,7 @@ import { nodeId, term } from '../../../src/base/brand.ts'
 import type { LogChange } from '../../../src/dledger/log/log-store.ts'
 import { type LaneWrite, WriteLane } from '../../../src/dledger/replication/write-lane.ts'
 import type { HardState } from '../../../src/raft/types.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 
 const CHANGE: LogChange = { cut: null, records: [] }
 

@@ -4,7 +4,7 @@ import { nodeId } from '../../../src/base/brand.ts'
 import { readConflict } from '../../../src/dledger/rollback/diverged-file.ts'
 import { replaceJson } from '../../../src/dledger/rollback/json-file.ts'
 import { WitnessFile } from '../../../src/dledger/rollback/witness-file.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 async function diskWith(name: string): Promise<SimDisk> {
   const disk = new SimDisk()

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest'
 import { logIndex, term as termOf } from '../../../src/base/brand.ts'
 import { encodeAppend } from '../../../src/dledger/peers/index.ts'
 import { decodeIncoming } from '../../../src/dledger/replication/incoming.ts'
-import { append, bodyOf, openLog } from '../../support/log-harness.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
-import { SimGroup } from '../../support/sim-group.ts'
+import { append, bodyOf, openLog } from '../../support/simulated/log-harness.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
+import { SimGroup } from '../../support/simulated/sim-group.ts'
 
 /** Groups of one seed have the same leader and term, so only the bytes of their entries differ. */
 async function history(

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { term } from '../../../src/base/brand.ts'
 import { conflicts, type History, type OutlinedLog } from '../../../src/dledger/rollback/history.ts'
 import { WitnessFile } from '../../../src/dledger/rollback/witness-file.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 import { logOf } from './outlined-log.ts'
 
 /** A bar ends the committed entries. */

@@ -3,9 +3,9 @@ import { nodeId } from '../../../src/base/brand.ts'
 import { IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
 import { RollbackGuard } from '../../../src/dledger/rollback/rollback-guard.ts'
 import { solo } from '../../raft/solo.ts'
-import { openLog } from '../../support/log-harness.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { openLog } from '../../support/simulated/log-harness.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 test('a greeting in a new VM generation raises a doubt, unless the guard is closed', async () => {
   const disk = new SimDisk()

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { nodeId, term } from '../../../src/base/brand.ts'
 import { TERM_STARTS_MAX, WitnessFile } from '../../../src/dledger/rollback/witness-file.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 import { logOf } from './outlined-log.ts'
 
 const PEER = nodeId(2)

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { utf8, utf8Text } from '../../../src/base/bytes.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { refuseHalfMoved, setAside } from '../../../src/dledger/set-aside/set-aside.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
-import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
+import { SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
 
 const MEMBER = [
   'failovers.json',

@@ -1,9 +1,9 @@
 /** Members that lack what the others have removed get a state, while the group goes on. */
 import { describe, expect, test } from 'vitest'
-import { type SimMember, SimGroup, TINY } from '../../support/sim-group.ts'
+import { type SimMember, SimGroup, TINY } from '../../support/simulated/sim-group.ts'
 import { decodeRaft } from '../../../src/dledger/peers/index.ts'
 import { encodeSnapshotCall } from '../../../src/dledger/snapshot/snapshot-calls.ts'
-import { segmentsOf } from '../../support/log-harness.ts'
+import { segmentsOf } from '../../support/simulated/log-harness.ts'
 
 const SEGMENT = TINY.segmentBytes ?? 0
 

@@ -1,9 +1,9 @@
 /** A receiver that loses its power at any write: it has what it had, or goes on, and never half of a state. */
 import { beforeAll, describe, expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
-import { contentOf, openLog, segmentsOf } from '../../support/log-harness.ts'
-import type { SimDisk } from '../../support/sim-disk.ts'
-import type { SimKv } from '../../support/sim-kv.ts'
+import { contentOf, openLog, segmentsOf } from '../../support/simulated/log-harness.ts'
+import type { SimDisk } from '../../support/simulated/sim-disk.ts'
+import type { SimKv } from '../../support/simulated/sim-kv.ts'
 import { examineKv, type Giver, giver, OLD_INDEX, oldFolder, ReceiverLife } from './receiving.ts'
 
 interface Folder {

@@ -14,10 +14,10 @@ import {
 import { SnapshotSource } from '../../../src/dledger/snapshot/snapshot-source.ts'
 import { TableStore } from '../../../src/dledger/tables/table-store.ts'
 import type { SnapshotMark } from '../../../src/raft/index.ts'
-import { append, bodyOf, openLog, SEGMENT } from '../../support/log-harness.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import { append, bodyOf, openLog, SEGMENT } from '../../support/simulated/log-harness.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 
 export const MEMBERS = { voters: [1, 2, 3].map(nodeId), votersOutgoing: [], learners: [] }
 export const LEADER = nodeId(1)

@@ -16,11 +16,11 @@ import {
   snapshotPeers,
 } from '../../../src/dledger/snapshot/replaced-log.ts'
 import { withStoppedMember, withTables } from '../../../src/ops/member/offline-member.ts'
-import { contentOf, openLog, segmentsOf } from '../../support/log-harness.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
-import { copyOn } from '../../support/set-aside.ts'
-import type { SimDisk } from '../../support/sim-disk.ts'
-import type { SimKv } from '../../support/sim-kv.ts'
+import { contentOf, openLog, segmentsOf } from '../../support/simulated/log-harness.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
+import { copyOn } from '../../support/simulated/set-aside.ts'
+import type { SimDisk } from '../../support/simulated/sim-disk.ts'
+import type { SimKv } from '../../support/simulated/sim-kv.ts'
 import { type Giver, giver, OLD_INDEX, oldFolder, ReceiverLife } from './receiving.ts'
 
 const history = (...starts: [number, number][]): History => ({

@@ -6,11 +6,18 @@ import { decodeSnapshotCall } from '../../../src/dledger/snapshot/snapshot-calls
 import { encodeHead } from '../../../src/dledger/snapshot/snapshot-head.ts'
 import { installSnapshot } from '../../../src/dledger/snapshot/snapshot-install.ts'
 import { openOrFetchSnapshot } from '../../../src/dledger/snapshot/snapshot-fetcher.ts'
-import { append, bodyOf, openLog, segmentsOf, SEGMENT, WRITE_MAX } from '../../support/log-harness.ts'
-import { repairFrom } from '../../support/log-peers.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import {
+  append,
+  bodyOf,
+  openLog,
+  segmentsOf,
+  SEGMENT,
+  WRITE_MAX,
+} from '../../support/simulated/log-harness.ts'
+import { repairFrom } from '../../support/simulated/log-peers.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 import { examine, examineKv, type Giver, giver, oldFolder, OLD_INDEX } from './receiving.ts'
 
 const PEER = nodeId(2)

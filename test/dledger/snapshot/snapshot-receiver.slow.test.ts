@@ -10,8 +10,8 @@ import {
   encodeSnapshotCall,
 } from '../../../src/dledger/snapshot/snapshot-calls.ts'
 import { decodeHead, encodeHead } from '../../../src/dledger/snapshot/snapshot-head.ts'
-import { settle } from '../../support/manual-clock.ts'
-import { SimDiskError } from '../../support/sim-disk.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
+import { SimDiskError } from '../../support/simulated/sim-disk.ts'
 import { type Giver, giver, LEADER, oldFolder, ReceiverLife } from './receiving.ts'
 
 let from: Giver

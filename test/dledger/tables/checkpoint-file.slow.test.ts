@@ -11,7 +11,7 @@ import {
 import type { Row } from '../../../src/dledger/snapshot/row-pages.ts'
 import { examineRows } from '../../../src/broker/load-machine.ts'
 import { NodeDisk } from '../../../src/store/node-disk.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const INDEX = logIndex(2 ** 32 + 5)
 const HEADER_BYTES = 20

@@ -5,10 +5,16 @@ import { examineRows } from '../../../src/broker/load-machine.ts'
 import { TABLE_GROUP } from '../../../src/broker/machine/rows/tables.ts'
 import { CHECKPOINT_PATH } from '../../../src/dledger/tables/checkpoint-file.ts'
 import { TablesDamaged } from '../../../src/dledger/tables/tables-damaged.ts'
-import { allRows, fill, recover, SMALL_RETENTION, startWithTopic } from '../../support/derived-data.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
-import { type SimDisk, SimDiskError } from '../../support/sim-disk.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import {
+  allRows,
+  fill,
+  recover,
+  SMALL_RETENTION,
+  startWithTopic,
+} from '../../support/simulated/derived-data.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
+import { type SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 
 function countOf(sim: SimBroker, phrase: string): number {
   return sim.logger.events.filter((event) => event['phrase'] === phrase).length

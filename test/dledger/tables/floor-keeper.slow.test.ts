@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { logPosition } from '../../../src/base/brand.ts'
 import { refusePartial } from '../../../src/dledger/log/partial-marker.ts'
-import { SimDiskError } from '../../support/sim-disk.ts'
-import { type SimMember, SimGroup, TINY } from '../../support/sim-group.ts'
+import { SimDiskError } from '../../support/simulated/sim-disk.ts'
+import { type SimMember, SimGroup, TINY } from '../../support/simulated/sim-group.ts'
 
 const SEGMENT = TINY.segmentBytes ?? 0
 

@@ -16,9 +16,9 @@ import {
   SMALL_RETENTION,
   startWithTopic,
   type Stopped,
-} from '../../support/derived-data.ts'
-import { bodyText, delayed } from '../../support/sim-broker.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+} from '../../support/simulated/derived-data.ts'
+import { bodyText, delayed } from '../../support/simulated/sim-broker.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 
 test.each([
   ['before retention removed a segment', 1, false],

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import type { KvWrite } from '../../../src/base/ports.ts'
 import { TableStore } from '../../../src/dledger/tables/table-store.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 
 const KEYS = [1, 2, 3].map((byte) => new Uint8Array([byte]))
 const MANY_ROWS: KvWrite[] = Array.from({ length: 5_000 }, (_, n) => ({

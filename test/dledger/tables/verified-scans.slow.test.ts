@@ -14,8 +14,8 @@ import {
   encodeLedgerCommand,
 } from '../../../src/broker/machine/ledger/index.ts'
 import { TABLE_LEDGER_PAGE } from '../../../src/broker/machine/ledger/tables.ts'
-import { allRows, recover, startWithTopic } from '../../support/derived-data.ts'
-import { bodyText, delayed, SimBroker } from '../../support/sim-broker.ts'
+import { allRows, recover, startWithTopic } from '../../support/simulated/derived-data.ts'
+import { bodyText, delayed, SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const HOUR_MS = 3_600_000
 

@@ -9,7 +9,7 @@ import { exposureOf } from '../../../src/console/server/allowed-calls.ts'
 import { callsOf, codecOf, type MessageShape } from '../../../src/rpc/protos.ts'
 import { OUTCOME_KEY } from '../../../src/rpc/status.ts'
 import { ADMIN_METHODS, ADMIN_SERVICES } from '../../support/admin-services.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 import { textOf } from '../../support/tree.ts'
 import { PAGES } from './reference.ts'
 

@@ -9,7 +9,7 @@ import type { Declaration } from '../../../src/core/admin-method.ts'
 import { PROTO_FOLDER } from '../../../src/rpc/proto-files.ts'
 import { type CallDefinition, callsOf } from '../../../src/rpc/protos.ts'
 import { ADMIN_SERVICES, TOPIC_ID } from '../../support/admin-services.ts'
-import { table } from '../../support/generated-tables.ts'
+import { table } from '../../support/source/generated-tables.ts'
 
 type Declared = Declaration<object, object>
 

@@ -9,8 +9,8 @@ import type { Status } from '../../../src/rpc/generated/apache-definition.ts'
 import { ClientType, Code, Language } from '../../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
 import type { Method } from '../../../src/rpc/service.ts'
-import { grpcMember, methodOf } from '../../support/grpc-member.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { grpcMember, methodOf } from '../../support/simulated/grpc-member.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { taken } from '../../support/taken.ts'
 import {
   callContext,

@@ -1,9 +1,9 @@
 /** A client cannot tell by which way its request has reached the leader. */
 import { test, expect, beforeAll } from 'vitest'
 import { callsOf } from '../../../src/rpc/protos.ts'
-import type { GrpcMember } from '../../support/grpc-member.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
-import { SimFacade, leaderContextOf } from '../../support/sim-facade.ts'
+import type { GrpcMember } from '../../support/simulated/grpc-member.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
+import { SimFacade, leaderContextOf } from '../../support/simulated/sim-facade.ts'
 import { type Exchange, everyRequest } from './support/every-request.ts'
 import { callContext } from './support/facade-world.ts'
 import { ForwardingPair, responsesOf } from './support/forwarding-pair.ts'

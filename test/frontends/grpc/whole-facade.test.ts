@@ -14,9 +14,9 @@ import type {
 } from '../../../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import { RELEASE } from '../../../src/messaging/consume/claim-reports.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
-import { bodyText, groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
-import { SimFacade } from '../../support/sim-facade.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
+import { bodyText, groupRequest, requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
+import { SimFacade } from '../../support/simulated/sim-facade.ts'
 import { world } from './support/facade-world.ts'
 import { serveOperation } from './support/leader-call.ts'
 

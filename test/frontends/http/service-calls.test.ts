@@ -8,7 +8,7 @@ import { MESSAGING_PATH } from '../../../src/messaging/access.ts'
 import { RequestMeter } from '../../../src/observe/request-meter.ts'
 import { signatureHeaders } from '../../../src/rpc/client-security.ts'
 import { World } from '../../auth/support/world.ts'
-import { grpcMember } from '../../support/grpc-member.ts'
+import { grpcMember } from '../../support/simulated/grpc-member.ts'
 import { world } from '../grpc/support/facade-world.ts'
 import { httpRequest, receivedOf } from './support/scripted-api.ts'
 

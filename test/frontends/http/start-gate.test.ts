@@ -8,7 +8,7 @@ import {
   UNSTARTED_REQUESTS_MAX,
 } from '../../../src/frontends/http/start-gate.ts'
 import { RequestMeter } from '../../../src/observe/request-meter.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 test("a request does not wait behind another user's burst", async () => {
   const handle = restHandler([], new RequestMeter(), new ManualClock())

@@ -18,7 +18,7 @@ import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
 import { Code, Encoding, MessageType } from '../../../src/rpc/generated/apache-enums.ts'
 import { GrpcCode, GrpcFailure } from '../../../src/rpc/service.ts'
 import { RequestRefused } from '../../../src/rpc/transport/request-refused.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 import { storedOne } from '../classic/message/classic-messages.ts'
 import {
   handleOf,

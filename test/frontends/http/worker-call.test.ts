@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { WORKER_LINGER_MS } from '../../../src/core/worker-table.ts'
 import { INVALID_HANDLE } from '../../../src/messaging/consume/handle.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 import { handleOf, httpRequest, receiptOf, receivedOf, scriptedApi } from './support/scripted-api.ts'
 
 type Exchange = readonly [action: string, body: object, result: object]

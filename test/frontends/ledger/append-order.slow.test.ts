@@ -11,7 +11,7 @@ import { readAppend } from '../../../src/broker/machine/ledger/append-codec.ts'
 import type { AppendRequest } from '../../../src/rpc/generated/ledger-types.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import type { BidiStream } from '../../../src/rpc/service.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 
 const requests = codecOf<AppendRequest>('dledger.v1.AppendRequest')
 

@@ -9,7 +9,7 @@ import type { AppendRequest } from '../../../src/rpc/generated/ledger-types.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import type { BidiStream } from '../../../src/rpc/service.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 
 const requests = codecOf<AppendRequest>('dledger.v1.AppendRequest')
 

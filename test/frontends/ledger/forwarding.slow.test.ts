@@ -3,7 +3,7 @@ import { logIndex, millis, type NodeId, nodeId } from '../../../src/base/brand.t
 import { encodeAppendBody } from '../../../src/broker/api/ledger.ts'
 import { ledgerCluster } from '../../../src/frontends/ledger/forwarding.ts'
 import { decodeLedgerCall, encodeLedgerAnswer } from '../../../src/frontends/ledger/leader-calls.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 
 const REQUEST = { type: 'confirm', byteLength: 0 } as const
 const ANSWER = { index: logIndex(9), value: 4, count: 1, stampMs: millis(5), repeated: false }

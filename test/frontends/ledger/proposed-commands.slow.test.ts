@@ -1,7 +1,7 @@
 /** Cases in which the ledger front end must not write to the log. */
 import { expect, test } from 'vitest'
-import { LONG_TICKS, SimBroker } from '../../support/sim-broker.ts'
-import { SimCluster } from '../../support/sim-resend.ts'
+import { LONG_TICKS, SimBroker } from '../../support/simulated/sim-broker.ts'
+import { SimCluster } from '../../support/simulated/sim-resend.ts'
 
 async function start() {
   const sim = await SimBroker.start(LONG_TICKS)

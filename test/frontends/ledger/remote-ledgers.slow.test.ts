@@ -6,7 +6,7 @@ import { cutAppend } from '../../../src/frontends/ledger/cut-append.ts'
 import type { AppendRequest, AppendResponse } from '../../../src/rpc/generated/ledger-types.ts'
 import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
 
 const DUE_MS = 60_000
 const requests = codecOf<AppendRequest>('dledger.v1.AppendRequest')

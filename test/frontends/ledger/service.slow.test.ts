@@ -9,13 +9,13 @@ import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
 import type { LedgerCalls } from '../../../src/rpc/generated/ledger-types.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
-import { SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { SimBroker, type SimBrokerOptions } from '../../support/simulated/sim-broker.ts'
 
 const calls = callsOf('dledger.v1.Ledger')
 
 const alone = (): Promise<never> =>
   Promise.reject(new BrokerError('ILLEGAL_OPERATION', 'this member is alone'))
-/** Changes of the members are tried with real ones: test/suites/integration/every-call.test.ts. */
+/** Changes of the members are tried with real ones: test/suites/integration/protocols/every-call.test.ts. */
 const ALONE = { List: alone, Add: alone, Replace: alone, Remove: alone, Transfer: alone }
 
 const MIB = 1024 * 1024

@@ -2,8 +2,8 @@
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
-import { LONG_TICKS, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
-import { SimCluster } from '../../support/sim-resend.ts'
+import { LONG_TICKS, SimBroker, type SimBrokerOptions } from '../../support/simulated/sim-broker.ts'
+import { SimCluster } from '../../support/simulated/sim-resend.ts'
 
 const ledger = 'l'
 const SEGMENT_BYTES = 1 << 17

@@ -27,9 +27,9 @@ import {
   type Properties,
   storedOne,
 } from '../classic/message/classic-messages.ts'
-import type { MqttClient } from '../../support/mqtt-client.ts'
-import { groupRequest, requestKey } from '../../support/sim-broker.ts'
-import { SimMqtt } from '../../support/sim-mqtt.ts'
+import type { MqttClient } from '../../support/clients/mqtt-client.ts'
+import { groupRequest, requestKey } from '../../support/simulated/sim-broker.ts'
+import { SimMqtt } from '../../support/simulated/sim-mqtt.ts'
 
 const messages = codecOf<Message>('apache.rocketmq.v2.Message')
 const { signal } = new AbortController()

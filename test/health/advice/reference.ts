@@ -1,6 +1,6 @@
 /** Renders the runbook's table of refused commands from the table that refuses them. `npm run generate` writes it. */
 import { TABLE } from '../../../src/health/advice/table.ts'
-import { table, withGenerated } from '../../support/generated-tables.ts'
+import { table, withGenerated } from '../../support/source/generated-tables.ts'
 import { MEANINGS } from './meanings.ts'
 
 export const REFERENCE_PATH = 'docs/operating/runbook.md'

@@ -6,10 +6,10 @@ import { type DiagnosisCalls, explainBacklog } from '../../../src/health/diagnos
 import type { Finding } from '../../../src/health/diagnosis/finding.ts'
 import { inspectGroup } from '../../../src/health/diagnosis/inspect-group.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { skipMessage } from '../../../src/broker/consume/skip-message.ts'
+import { skipMessage } from '../../../src/broker/consume/settle/skip-message.ts'
 import { cliProgram } from '../../../src/cli/cli-program.ts'
-import { groupRequest, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
-import { SimDiskError } from '../../support/sim-disk.ts'
+import { groupRequest, message, requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
+import { SimDiskError } from '../../support/simulated/sim-disk.ts'
 
 const GROUP = groupRequest('g', 'earliest', 0, 16)
 const PLACE = { group: 'g', topic: 't', queueId: 0 }

@@ -3,16 +3,16 @@ import { describe, expect, test } from 'vitest'
 import type { ProblemCode } from '../../../src/base/health/problems.ts'
 import { statusJson } from '../../../src/cli/status/status-render.ts'
 import { statusReport } from '../../../src/health/monitor/status-report.ts'
-import { awaitsRejoin } from '../../../src/health/status/cluster-findings.ts'
-import { problemsIn } from '../../../src/health/status/member-problems.ts'
+import { awaitsRejoin } from '../../../src/health/status/cluster/cluster-findings.ts'
+import { problemsIn } from '../../../src/health/status/member/member-problems.ts'
 import {
   type GroupVerdict,
   type MemberFacts,
   reportedProblems,
   silenceCause,
 } from '../../../src/health/status/status-facts.ts'
-import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
-import { visibleStatus } from '../../../src/health/status/status-visibility.ts'
+import { judgeGroup } from '../../../src/health/status/verdict/status-verdict.ts'
+import { visibleStatus } from '../../../src/health/status/member/status-visibility.ts'
 import type { MemberStatus } from '../../../src/rpc/generated/admin-types.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import { down, state, up, reporting } from '../../cli/made-up.ts'

@@ -2,7 +2,7 @@
 import { PROBLEMS } from '../../../src/base/health/problems.ts'
 import type { Field } from '../../../src/health/findings/declaration.ts'
 import { FINDINGS } from '../../../src/health/findings/finding.ts'
-import { table, withGenerated } from '../../support/generated-tables.ts'
+import { table, withGenerated } from '../../support/source/generated-tables.ts'
 
 export const REFERENCE_PATH = 'docs/reference/findings.md'
 

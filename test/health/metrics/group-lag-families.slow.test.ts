@@ -1,8 +1,8 @@
 import { afterEach, expect, test } from 'vitest'
 import { GROUP_LAGS_MAX, groupLags } from '../../../src/health/metrics/group-lag-families.ts'
 import { measureLags } from '../../../src/health/metrics/lag-families.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
-import { countingScheduler } from '../../support/scheduler.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
+import { countingScheduler } from '../../support/simulated/scheduler.ts'
 
 let sim: SimBroker
 

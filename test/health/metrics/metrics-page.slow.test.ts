@@ -15,7 +15,7 @@ import {
   requestKey,
   SimBroker,
   type SimBrokerOptions,
-} from '../../support/sim-broker.ts'
+} from '../../support/simulated/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
 
 const IN = 'rocketmq_messages_in_total'

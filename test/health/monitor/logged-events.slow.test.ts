@@ -6,7 +6,7 @@ import { Journal } from '../../../src/health/monitor/journal.ts'
 import { EVENT_OF_PHRASE, recordingLogger } from '../../../src/health/monitor/logged-events.ts'
 import { EVENTS_MAX } from '../../../src/health/monitor/records.ts'
 import type { RoleCause } from '../../../src/raft/role-causes.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
 import { filesBelow, textOf } from '../../support/tree.ts'
 
 function setUp() {

@@ -5,8 +5,8 @@ import { Journal } from '../../../src/health/monitor/journal.ts'
 import { quantile, startSampler } from '../../../src/health/monitor/sampler.ts'
 import { SLICE_QUEUES, TotalLag } from '../../../src/health/monitor/total-lag.ts'
 import { Histogram } from '../../../src/base/health/metrics.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
-import { countingScheduler } from '../../support/scheduler.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
+import { countingScheduler } from '../../support/simulated/scheduler.ts'
 
 /** One consumer group that is 3 messages behind in each queue of one topic. Queue 0 is also pulled. */
 function catalog(queueCount: number) {

@@ -4,7 +4,7 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import { type Ask, gather } from '../../../src/health/status/status-gather.ts'
 import type { BrokerGroup } from '../../../src/rpc/generated/namesrv-types.ts'
 import type { MemberStatus } from '../../../src/rpc/generated/admin-types.ts'
-import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/verdict/status-verdict.ts'
 import { state } from '../../cli/made-up.ts'
 
 /** A network of members by address; every other address refuses, `namesrv:1` knows the groups. */

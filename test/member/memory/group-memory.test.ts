@@ -5,7 +5,7 @@ import { IN_FLIGHT_SHARED } from '../../../src/base/limits.ts'
 import { planMemory } from '../../../src/base/memory/memory-plan.ts'
 import { ASK_EVERY_MS, GroupMemory, IN_FLIGHT_EXHAUSTED } from '../../../src/member/memory/group-memory.ts'
 import type { MemoryReport } from '../../../src/member/memory/group-memory.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
 
 const LIMITED = { limitBytes: 512 * 1024 * 1024, isExhausted: false }
 const UNLIMITED = { limitBytes: Number.POSITIVE_INFINITY, isExhausted: false }

@@ -7,7 +7,7 @@ import {
   QUIET_MS,
   RELEASE_EVERY_MS,
 } from '../../../src/member/memory/idle-release.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 const HOUR_MS = 3_600_000
 const STEP_MS = 1_000

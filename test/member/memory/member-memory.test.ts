@@ -13,8 +13,8 @@ import { memoryWarnings } from '../../../src/config/config-checks.ts'
 import { resolveBrokerConfig } from '../../../src/config/config-file.ts'
 import { MEMORY_CALL, MemberMemory } from '../../../src/member/memory/member-memory.ts'
 import { PROCESS_MEMORY } from '../../../src/member/memory/process-memory.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 
 const MIB = 1024 * 1024
 const FILE = 'id: 1\ndata: /data\nmembers: [{ id: 1, client: "a:1", peer: "a:2" }]\n'

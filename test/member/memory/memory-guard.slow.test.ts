@@ -8,7 +8,7 @@ import {
   SAMPLE_MS,
 } from '../../../src/member/memory/memory-guard.ts'
 import { PROCESS_MEMORY } from '../../../src/member/memory/process-memory.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 const MIB = 1024 * 1024
 

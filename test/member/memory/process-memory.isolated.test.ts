@@ -3,7 +3,7 @@ import v8 from 'node:v8'
 import vm from 'node:vm'
 import { afterEach, expect, test, vi } from 'vitest'
 import { PROCESS_MEMORY } from '../../../src/member/memory/process-memory.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 
 afterEach(() => {
   vi.restoreAllMocks()

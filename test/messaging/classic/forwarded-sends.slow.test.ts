@@ -10,8 +10,8 @@ import { addressBytes } from '../../../src/messaging/classic/message/address.ts'
 import { CLASSIC_SEND } from '../../../src/messaging/classic/send.ts'
 import { encodeFailure, encodeResult, readCall } from '../../../src/messaging/path/batch-codec.ts'
 import { GivenClock } from '../../namesrv/given-clock.ts'
-import { ClassicMember } from '../../support/classic-member.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { ClassicMember } from '../../support/simulated/classic-member.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 
 const SENT = { storeAddress: addressBytes('192.0.2.1', 1), queueId: 0, offset: 0, tokens: [1n] }
 

@@ -24,8 +24,8 @@ import {
   propertiesText,
 } from '../../frontends/classic/message/classic-messages.ts'
 import { sendBytes } from '../../frontends/grpc/support/facade-world.ts'
-import { callerOf, classicPair, type ClassicPairOptions } from '../../support/classic-member.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { callerOf, classicPair, type ClassicPairOptions } from '../../support/simulated/classic-member.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const WAYS = [
   { way: 'on the leader', kinds: [] },

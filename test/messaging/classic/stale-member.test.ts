@@ -8,8 +8,8 @@ import { POP } from '../../../src/messaging/classic/pop.ts'
 import { unchanged } from '../../../src/messaging/path/operation-call.ts'
 import { world } from '../../frontends/grpc/support/facade-world.ts'
 import { receiptAt } from '../../frontends/grpc/support/receive-world.ts'
-import { fixedLeadership, grpcMember } from '../../support/grpc-member.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { fixedLeadership, grpcMember } from '../../support/simulated/grpc-member.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 
 const NAMES = { topic: 'new', group: 'new' }
 

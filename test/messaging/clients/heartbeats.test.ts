@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Caller } from '../../../src/frontends/grpc/caller.ts'
 import { Heartbeats } from '../../../src/messaging/clients/heartbeats.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 function caller(clientId: string): Caller {
   return { clientId, language: '', clientVersion: '', userAgent: '' }

@@ -16,7 +16,7 @@ import { Admission } from '../../../src/routing/admission.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
 import { Code, Permission } from '../../../src/rpc/generated/apache-enums.ts'
 import { FakeView, GROUP } from '../../frontends/grpc/support/facade-world.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 
 const MESSAGE = 'a reply with messages'
 const CALLER = { ...MEMBER_CLIENT, clientId: 'client' }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { DeliveryReports } from '../../../src/messaging/consume/delivery-reports.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 function told(): {
   readonly clock: ManualClock

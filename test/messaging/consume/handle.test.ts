@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { encodeReceiptHandle } from '../../support/receipt-handles.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type { AckMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
-import { SimFacade } from '../../support/sim-facade.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
+import { SimFacade } from '../../support/simulated/sim-facade.ts'
 import { v2 } from '../../frontends/grpc/support/facade-world.ts'
 
 test.each(['AckMessage', 'ChangeInvisibleDuration', 'ForwardMessageToDeadLetterQueue'])(

@@ -5,7 +5,7 @@ import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { OWN_CLIENT_HEADER } from '../../../src/rpc/own-client-headers.ts'
 import { callContext, FakeCluster, v2, world } from '../../frontends/grpc/support/facade-world.ts'
 import { ForwardingPair, responsesOf } from '../../frontends/grpc/support/forwarding-pair.ts'
-import { fixedLeadership, type GrpcMember, grpcMember } from '../../support/grpc-member.ts'
+import { fixedLeadership, type GrpcMember, grpcMember } from '../../support/simulated/grpc-member.ts'
 
 const names = { topic: { name: 'orders' }, group: { name: 'billing' } }
 const receipt = { groupId: 3, queue: 70, offset: 1, attempt: 1, deadline: 5 }

@@ -9,8 +9,8 @@ import type {
   QueryOffsetResponse,
   UpdateOffsetResponse,
 } from '../../../src/rpc/generated/apache-service.ts'
-import { grpcMember, methodOf } from '../../support/grpc-member.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { grpcMember, methodOf } from '../../support/simulated/grpc-member.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 import { callContext, FakeCluster, headFor, v2, world } from '../../frontends/grpc/support/facade-world.ts'
 import { runLeaderCall } from '../../frontends/grpc/support/leader-call.ts'
 import { receivedAt } from '../../frontends/grpc/support/receive-world.ts'

@@ -16,7 +16,7 @@ import { unchanged } from '../../../src/messaging/path/operation-call.ts'
 import { Code, MessageType, TransactionResolution } from '../../../src/rpc/generated/apache-enums.ts'
 import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
 import { RoutesWorld, topicOf } from '../../routing/groups/routes-world.ts'
-import { grpcMember } from '../../support/grpc-member.ts'
+import { grpcMember } from '../../support/simulated/grpc-member.ts'
 import {
   callContext,
   draftMessage,

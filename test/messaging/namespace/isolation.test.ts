@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { LoggedIsolation } from '../../../src/messaging/namespace/isolation.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 
 test('a member that replays its log decides nothing about a namespace until it has caught up', async () => {
   const [clock, barrier] = [new ManualClock(), Promise.withResolvers<void>()]

@@ -8,7 +8,7 @@ import { SettingsOperations } from '../../../src/broker/settings/settings-operat
 import { TopicOwners } from '../../../src/broker/settings/topic-owners.ts'
 import { SharedTopics } from '../../../src/messaging/namespace/shared-topics.ts'
 import { Tasks } from '../../../src/messaging/tasks.ts'
-import { requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
 
 const namespaces = { isolate: false }
 

@@ -22,9 +22,9 @@ import { ByteBudget, READ_WAIT_MS_MAX } from '../../../src/rpc/limits/byte-budge
 import { storedOne } from '../../frontends/classic/message/classic-messages.ts'
 import { world } from '../../frontends/grpc/support/facade-world.ts'
 import { receiveBytes } from '../../frontends/grpc/support/receive-world.ts'
-import { append, openLog } from '../../support/log-harness.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { append, openLog } from '../../support/simulated/log-harness.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const STORED = Buffer.from(storedOne({ KEYS: 'one' }))
 const OTHER = Buffer.from(storedOne({ KEYS: 'two' }))

@@ -8,7 +8,7 @@ import { draftMessage, sendBytes, world } from '../../frontends/grpc/support/fac
 import { ForwardingPair } from '../../frontends/grpc/support/forwarding-pair.ts'
 import { serveOperation } from '../../frontends/grpc/support/leader-call.ts'
 import { receiptAt } from '../../frontends/grpc/support/receive-world.ts'
-import { settle } from '../../support/manual-clock.ts'
+import { settle } from '../../support/simulated/manual-clock.ts'
 
 test('reports reach the leader of another broker group', async () => {
   const { context, operations } = world()

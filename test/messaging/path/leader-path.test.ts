@@ -8,7 +8,7 @@ import { Admission } from '../../../src/routing/admission.ts'
 import { ChangeSignal } from '../../../src/routing/change-signal.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
 import { SMALL_CALL_BYTES_MAX } from '../../../src/rpc/limits/byte-budget.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 
 const LOST = new BrokerError('NO_LEADER', 'lost', { outcome: 'unknown' })
 const DEPOSED = new BrokerError('NOT_LEADER', 'deposed')

@@ -8,8 +8,8 @@ import { SEND } from '../../../src/messaging/send/send.ts'
 import { Admission } from '../../../src/routing/admission.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
 import { sendRequests } from '../../frontends/grpc/support/facade-world.ts'
-import { fixedLeadership } from '../../support/grpc-member.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { fixedLeadership } from '../../support/simulated/grpc-member.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 import { idOf, sendOf, storedOf } from './support/sends.ts'
 
 function requestOf(messageId: string, topic = 't', bodyBytes = 1): Buffer {

@@ -6,7 +6,7 @@ import { SendOrder } from '../../../src/messaging/send/send-order.ts'
 import type { MessageSend, Stored } from '../../../src/messaging/send/send-request.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
 import { sendRequests } from '../../frontends/grpc/support/facade-world.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 import { idOf, sendOf, storedOf } from './support/sends.ts'
 
 const settled = () => new Promise((resolve) => setImmediate(resolve))

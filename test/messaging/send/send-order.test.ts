@@ -5,7 +5,7 @@ import { SendOrder } from '../../../src/messaging/send/send-order.ts'
 import type { Stored } from '../../../src/messaging/send/send-request.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
 import { sendRequests } from '../../frontends/grpc/support/facade-world.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 import { sendOf } from './support/sends.ts'
 
 /** A send that ends when the test says so. */

@@ -6,7 +6,7 @@ import type {
   QueryAssignmentRequest,
   QueryAssignmentResponse,
 } from '../../../src/rpc/generated/apache-service.ts'
-import { ADVERTISED } from '../../support/grpc-member.ts'
+import { ADVERTISED } from '../../support/simulated/grpc-member.ts'
 import { GROUP, TOPIC, v2, world } from '../../frontends/grpc/support/facade-world.ts'
 import { runOperation, answerOfFollower } from '../../frontends/grpc/support/leader-call.ts'
 

@@ -5,7 +5,7 @@ import { routeCodec } from '../../../src/frontends/grpc/calls/route-calls.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
 import { Code, Permission } from '../../../src/rpc/generated/apache-enums.ts'
 import type { QueryRouteRequest, QueryRouteResponse } from '../../../src/rpc/generated/apache-service.ts'
-import { ADVERTISED } from '../../support/grpc-member.ts'
+import { ADVERTISED } from '../../support/simulated/grpc-member.ts'
 import { TOPIC, v2, world, type World } from '../../frontends/grpc/support/facade-world.ts'
 import { runOperation, answerOfFollower } from '../../frontends/grpc/support/leader-call.ts'
 

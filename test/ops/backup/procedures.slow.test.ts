@@ -30,8 +30,8 @@ import { callsOf, codecOf } from '../../../src/rpc/protos.ts'
 import { withGrpcErrors } from '../../../src/rpc/status.ts'
 import { unaryMethod } from '../../../src/rpc/typed-service.ts'
 import { serve } from '../../rpc/support/rpc-world.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 import { temporaryDirectory } from '../sites/two-sites.ts'
 
 const SEGMENT_BYTES = 64 * 1024 * 1024

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import { membersOf, type Probe, responsiveFirst } from '../../../src/ops/clients/member-discovery.ts'
 import type { BrokerGroup } from '../../../src/rpc/generated/namesrv-types.ts'
-import { steppedClock } from '../../support/stepped-clock.ts'
+import { steppedClock } from '../../support/simulated/stepped-clock.ts'
 
 /** An address names its own behavior. */
 const probe: Probe = async (address, signal) => {

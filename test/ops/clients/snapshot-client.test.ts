@@ -5,7 +5,7 @@ import { receiveBackup, SILENCE_MS_MAX } from '../../../src/ops/clients/snapshot
 import { callsOf } from '../../../src/rpc/protos.ts'
 import type { FlowMethod } from '../../../src/rpc/service.ts'
 import { serve } from '../../rpc/support/rpc-world.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 test('a member that falls silent fails the backup, but a slow reader does not', async () => {
   const { path, response } = callsOf('dledger.v1.Snapshots')['Copy'] ?? expect.fail('the call exists')

@@ -1,7 +1,7 @@
 /** When `status --wait` stops checking. */
 import { expect, test } from 'vitest'
 import type { GroupVerdict, Verdict } from '../../../src/health/status/status-facts.ts'
-import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/verdict/status-verdict.ts'
 import { obstacleTo, waitForVerdict } from '../../../src/ops/clients/status-wait.ts'
 import { up } from '../../cli/made-up.ts'
 

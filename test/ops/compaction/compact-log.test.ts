@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { compactLog } from '../../../src/ops/compaction/compact-log.ts'
 import { recordingOperator } from '../../support/recording-operator.ts'
-import { skippingClock } from '../../support/skipping-clock.ts'
+import { skippingClock } from '../../support/simulated/skipping-clock.ts'
 
 const PLAN = { floor: 100, target: 300, brokerGroup: 'b' }
 

@@ -1,7 +1,7 @@
 /** Hosts and groups in memory, on which the real planner and executor run. Safety violations are collected in `faults`. */
 import { BrokerError } from '../../../src/base/errors.ts'
 import { SERVED_LEVEL } from '../../../src/broker/machine/levels.ts'
-import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/verdict/status-verdict.ts'
 import { execute } from '../../../src/ops/deploy/execute.ts'
 import { installedConfig } from '../../../src/ops/deploy/installed-members.ts'
 import { admittedPlan } from '../../../src/ops/deploy/plan/admitted-plan.ts'

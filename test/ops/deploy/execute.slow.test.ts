@@ -1,7 +1,7 @@
 /** Each rule of the executor, against a cluster whose state the test dictates. */
 import { describe, expect, test } from 'vitest'
 import { LAG_ENTRIES_MAX } from '../../../src/health/status/status-facts.ts'
-import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/verdict/status-verdict.ts'
 import { execute } from '../../../src/ops/deploy/execute.ts'
 import { down, peersOf, up } from '../../cli/made-up.ts'
 import { deploymentOf } from './deployment-model.ts'

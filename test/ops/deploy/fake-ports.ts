@@ -3,7 +3,7 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import type { DeployedCluster } from '../../../src/ops/deploy/deployed-cluster.ts'
 import type { DeploymentPorts } from '../../../src/ops/deploy/deployment-ports.ts'
 import type { HostAgent } from '../../../src/ops/deploy/host-agent.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 import { SilenceError } from '../../../src/ops/probe.ts'
 
 const TICK_MS = 250

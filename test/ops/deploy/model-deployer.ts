@@ -1,7 +1,7 @@
 /** Runs the whole `deploy` procedure on the model, whose members here also have a disk reserve and format levels. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/verdict/status-verdict.ts'
 import { deploy, type DeployResult } from '../../../src/ops/deploy/deploy.ts'
 import type { DeployRequest } from '../../../src/ops/deploy/deploy-run.ts'
 import { temporaryDirectory } from '../sites/two-sites.ts'

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { init } from '../../../src/ops/deployment/init.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 import { temporaryDirectory } from '../sites/two-sites.ts'
 
 const REQUEST = {

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { LinkFault } from '../../../src/ops/dev/control.ts'
 import { LinkSockets } from '../../../src/ops/dev/link-sockets.ts'
 import { WAIT } from '../../../harness/wait.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 const OUT = { from: 1, to: 2 }
 const IN = { from: 2, to: 1 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { LinkFault } from '../../../src/ops/dev/control.ts'
 import { LinkTable } from '../../../src/ops/dev/link-table.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 const CUT = { from: 1, to: 2, isCut: true }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { LinkSockets } from '../../../src/ops/dev/link-sockets.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 test('a cut link holds its bytes without a timer', () => {
   const clock = new ManualClock()

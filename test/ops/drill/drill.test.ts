@@ -1,7 +1,7 @@
 /** The hosts, steps and verdict of a drill, on a made-up group and a clock that never waits. */
 import { expect, test } from 'vitest'
 import type { GroupVerdict } from '../../../src/health/status/status-facts.ts'
-import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/verdict/status-verdict.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { FaultName } from '../../../src/ops/drill/drill-faults.ts'
 import { groupAt, hostsText } from '../../../src/ops/drill/drill-hosts.ts'

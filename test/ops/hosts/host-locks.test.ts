@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { lockHosts } from '../../../src/ops/hosts/host-locks.ts'
 import type { Hosts } from '../../../src/ops/hosts/hosts.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 
 test('a lock sends a heartbeat every ten seconds until its disposal', async () => {
   const clock = new ManualClock()

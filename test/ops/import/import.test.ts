@@ -9,7 +9,7 @@ import { type Catalog, type ImportStep, planImport } from '../../../src/ops/impo
 import { type Metadata, parseMetadata, readMetadata } from '../../../src/ops/import/metadata-file.ts'
 import type { AdminClient } from '../../../src/ops/clients/admin-client.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
 import { openInput } from '../../../src/cli/input/byte-input.ts'
 
 const DIRECTORY = `${import.meta.dirname}/exports`

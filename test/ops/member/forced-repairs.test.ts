@@ -4,8 +4,8 @@ import { term } from '../../../src/base/brand.ts'
 import { MetaStore } from '../../../src/dledger/log/files/meta-store.ts'
 import { DoubtFile, readDoubt } from '../../../src/dledger/repair/doubt-file.ts'
 import { clearDoubt } from '../../../src/ops/member/forced-repairs.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 test('a doubt is cleared only with consent, and only once', async () => {
   const [disk, logger] = [new SimDisk(), new QuietLogger()]

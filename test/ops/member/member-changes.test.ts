@@ -9,7 +9,7 @@ import {
   updateMember,
 } from '../../../src/ops/member/member-changes.ts'
 import { recordingOperator } from '../../support/recording-operator.ts'
-import { skippingClock } from '../../support/skipping-clock.ts'
+import { skippingClock } from '../../support/simulated/skipping-clock.ts'
 
 const NEW = { id: undefined, peer: 'd:1', client: 'd:2' }
 const WAIT = { msMax: 3_000, operator: undefined }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { recoveryRefusal, type Survivor } from '../../../src/ops/member/recovery-judge.ts'
-import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/verdict/status-verdict.ts'
 import type { MemberFacts } from '../../../src/health/status/status-facts.ts'
 import { down, state, up } from '../../cli/made-up.ts'
 

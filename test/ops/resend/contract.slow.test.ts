@@ -4,8 +4,8 @@ import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { queueToken } from '../../../src/broker/classic/message-token.ts'
-import { groupRequest, requestKey } from '../../support/sim-broker.ts'
-import { copyOf, linesAfter } from '../../support/sim-resend.ts'
+import { groupRequest, requestKey } from '../../support/simulated/sim-broker.ts'
+import { copyOf, linesAfter } from '../../support/simulated/sim-resend.ts'
 import { Site, SMALL, TOPICS } from './site.ts'
 
 type Write = readonly [kind: string, body: string]

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { trimRelayed } from '../../../src/broker/mqtt/mqtt-maintenance.ts'
 import { MqttWorld, PERSISTENT } from '../../frontends/mqtt/groups/mqtt-world.ts'
-import { copyOf, linesAfter, SimCluster } from '../../support/sim-resend.ts'
+import { copyOf, linesAfter, SimCluster } from '../../support/simulated/sim-resend.ts'
 import { SMALL } from './site.ts'
 
 const DELAYED = { TIMER_DELAY_MS: '1000' }

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest'
 import { parseExportedLine } from '../../../src/backup/exported-line.ts'
 import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../../src/base/limits.ts'
 import { segmentPath } from '../../../src/dledger/log/files/segment.ts'
-import { SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
-import { branchOf, copyOf, linesAfter, SimCluster } from '../../support/sim-resend.ts'
+import { SimBroker, type SimBrokerOptions } from '../../support/simulated/sim-broker.ts'
+import { branchOf, copyOf, linesAfter, SimCluster } from '../../support/simulated/sim-resend.ts'
 
 const FIXTURE = new URL('../../formats/exported-messages-2.jsonl', import.meta.url)
 const ledger = 'events'

@@ -7,8 +7,8 @@ import { targetOf } from '../../../src/broker/restore/origin.ts'
 import { resend } from '../../../src/ops/resend/resend.ts'
 import { Readable } from 'node:stream'
 import { NEVER, World } from '../../cluster/growth/world.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
-import { SimCluster } from '../../support/sim-resend.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
+import { SimCluster } from '../../support/simulated/sim-resend.ts'
 
 const fixture = (name: string): string =>
   readFileSync(new URL(`../../formats/${name}`, import.meta.url), 'utf8')

@@ -1,6 +1,6 @@
 /** A resend into a topic that takes several pages to scan. */
 import { expect, test } from 'vitest'
-import { copyOf } from '../../support/sim-resend.ts'
+import { copyOf } from '../../support/simulated/sim-resend.ts'
 import { Site } from './site.ts'
 
 const PAGE_ITEMS = 4_096

@@ -11,9 +11,9 @@ import {
   requestKey,
   SimBroker,
   type SimBrokerOptions,
-} from '../../support/sim-broker.ts'
-import { persistent, SimMqtt } from '../../support/sim-mqtt.ts'
-import { branchOf, SimCluster } from '../../support/sim-resend.ts'
+} from '../../support/simulated/sim-broker.ts'
+import { persistent, SimMqtt } from '../../support/simulated/sim-mqtt.ts'
+import { branchOf, SimCluster } from '../../support/simulated/sim-resend.ts'
 
 const REQUESTS = codecOf('apache.rocketmq.v2.SendMessageRequest')
 const SEGMENT_BYTES = 1 << 17

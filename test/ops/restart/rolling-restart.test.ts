@@ -1,6 +1,6 @@
 /** The order of a rolling restart, when it stops, and the commands that it runs. */
 import { expect, test } from 'vitest'
-import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/verdict/status-verdict.ts'
 import { commandTemplate } from '../../../src/ops/restart/command-template.ts'
 import { planRestart, restartMembers, type RestartPorts } from '../../../src/ops/restart/rolling-restart.ts'
 import { down, state, up } from '../../cli/made-up.ts'

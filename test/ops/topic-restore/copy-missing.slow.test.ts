@@ -21,10 +21,16 @@ import { messageWords } from '../../../src/broker/query/message-words.ts'
 import { deliverMessage } from '../../../src/frontends/grpc/receive/deliver-message.ts'
 import { encodeRecord } from '../../../src/frontends/classic/message/record.ts'
 import { AmqpWorld } from '../../broker/support/amqp-world.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
-import { bodyText, groupRequest, requestKey, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
+import {
+  bodyText,
+  groupRequest,
+  requestKey,
+  SimBroker,
+  SMALL_LOG,
+} from '../../support/simulated/sim-broker.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 import { storedFor } from '../../support/stored.ts'
 
 const name = 'orders'

@@ -7,7 +7,7 @@ import { type Messaging, Traffic } from '../../../src/ops/verify/traffic.ts'
 import { planOf } from '../../../src/cli/verify/verify-command.ts'
 import { reportText } from '../../../src/cli/verify/verify-text.ts'
 import type { Delivery, OutgoingMessage, Sent } from '../../../src/client/tools/messaging.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
 
 const VICTIM = 'lane3:2'
 const keyOf = ({ body }: { readonly body: Uint8Array }): string => Buffer.from(body).toString()

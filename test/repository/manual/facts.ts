@@ -5,7 +5,7 @@ import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { configKeys } from '../../../src/config/config-keys.ts'
 import { brokerSchema } from '../../../src/config/config-schema.ts'
 import { PROGRAM_VERSION } from '../../../src/observe/version.ts'
-import { constantOf } from '../../support/constants.ts'
+import { constantOf } from '../../support/source/constants.ts'
 import { textOf } from '../../support/tree.ts'
 
 /** A number is a count, bytes or milliseconds. A string is printed as it is. */

@@ -10,8 +10,8 @@ import { EMPTY_JSON, json, TEXT } from '../../../src/routing/calls/codecs.ts'
 import { FIELDS_TO_FIELDS } from '../../../src/routing/calls/sizes.ts'
 import { OPERATIONS_CALL } from '../../../src/messaging/path/batch-codec.ts'
 import { CLOCK_CALL } from '../../../src/routing/replication-calls.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
-import { type Frame, leaderCalls, testCalls } from '../../support/test-calls.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
+import { type Frame, leaderCalls, testCalls } from '../../support/simulated/test-calls.ts'
 
 /** A call as a new front end would define it. */
 const KICK: Call<{ readonly session: string }, string> = {

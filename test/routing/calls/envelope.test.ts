@@ -5,7 +5,7 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import { stepsAt } from '../../../src/cluster/growth/steps.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
 import { METHOD_CALL } from '../../../src/routing/groups/link-calls.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 
 const request = Uint8Array.of(1, 2)
 const caller = { user: '(member)', address: '', proof: 'off' }

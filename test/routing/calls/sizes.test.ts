@@ -4,7 +4,7 @@ import { PEER_FRAME_BYTES_MAX } from '../../../src/base/limits.ts'
 import { encodeResult, pushCall } from '../../../src/messaging/path/batch-codec.ts'
 import type { Call } from '../../../src/routing/calls/call.ts'
 import { BYTES } from '../../../src/routing/calls/codecs.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 
 type Sizes = Call<Uint8Array, Uint8Array>['bytesMax']
 

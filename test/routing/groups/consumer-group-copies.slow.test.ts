@@ -8,9 +8,9 @@ import {
   message,
   SimBroker,
   type SimBrokerOptions,
-} from '../../support/sim-broker.ts'
+} from '../../support/simulated/sim-broker.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
-import { leaderCalls } from '../../support/test-calls.ts'
+import { leaderCalls } from '../../support/simulated/test-calls.ts'
 
 /** Two brokers with the topic `t`, over an in-memory link. */
 async function linked(

@@ -5,7 +5,7 @@ import {
   LOOKUP_PERIOD_MS,
   REFRESH_MS,
 } from '../../../src/routing/groups/directory-refresh.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
 import { groupOf, LinksWorld } from './links-world.ts'
 
 async function start() {

@@ -12,7 +12,7 @@ import { ChangeSignal } from '../../../src/routing/change-signal.ts'
 import type { LeaderPlace } from '../../../src/routing/cluster.ts'
 import type { GroupReport } from '../../../src/routing/groups/link-calls.ts'
 import { Links, type LinksOptions } from '../../../src/routing/groups/links.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
 
 export const GRACE_MS = 1_800
 type Channel = LinksOptions['channel']

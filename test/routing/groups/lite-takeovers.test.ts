@@ -2,9 +2,9 @@ import { expect, test } from 'vitest'
 import { clientHash } from '../../../src/broker/consume/client-liveness.ts'
 import { LiteTakeovers } from '../../../src/routing/groups/lite-takeovers.ts'
 import type { GroupLinks } from '../../../src/routing/groups/api.ts'
-import { QuietLogger, settle } from '../../support/manual-clock.ts'
+import { QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
-import { leaderCalls } from '../../support/test-calls.ts'
+import { leaderCalls } from '../../support/simulated/test-calls.ts'
 
 test('each reachable group hears of a takeover once, and does not pass it on', async () => {
   const directory = { groups: new Map(['a', 'down', 'b'].map((name) => [name, {}])) }

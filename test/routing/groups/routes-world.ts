@@ -3,8 +3,8 @@ import type { KnownGroup, Placement } from '../../../src/base/cluster/broker-gro
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { GroupLinks } from '../../../src/routing/groups/api.ts'
 import { TopicRouteCache } from '../../../src/routing/groups/topic-routes.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
-import { testCalls } from '../../support/test-calls.ts'
+import { ManualClock, settle } from '../../support/simulated/manual-clock.ts'
+import { testCalls } from '../../support/simulated/test-calls.ts'
 
 export const NEVER = new AbortController().signal
 

@@ -5,7 +5,7 @@ import { ByteBudget, STALLED_MS } from '../../../src/rpc/limits/byte-budget.ts'
 import { framed } from '../../../src/rpc/transport/framing.ts'
 import type { RpcServer } from '../../../src/rpc/transport/server.ts'
 import { GrpcCode, type Method } from '../../../src/rpc/service.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
 import { Gate, grpcClient, serve, unary, until } from '../support/rpc-world.ts'
 
 const MIB = 1024 * 1024

@@ -8,7 +8,7 @@ import {
   READ_WAIT_MS_MAX,
   STALLED_MS,
 } from '../../../src/rpc/limits/byte-budget.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
 
 const MIB = 1024 * 1024
 

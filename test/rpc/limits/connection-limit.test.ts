@@ -8,7 +8,7 @@ import {
   reserveOf,
 } from '../../../src/rpc/limits/connection-limit.ts'
 import type { Method } from '../../../src/rpc/service.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
 import { grpcClient, plainSocket, serve, unary, until } from '../support/rpc-world.ts'
 
 class FakeSocket extends EventEmitter {

@@ -8,7 +8,7 @@ import {
   UNAUTHENTICATED_CONNECTIONS_MAX,
   UnauthenticatedConnections,
 } from '../../../src/rpc/limits/unauthenticated.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 class FakeConnection {
   readonly host: string

@@ -18,8 +18,8 @@ import type { HttpService, Method } from '../../../src/rpc/service.ts'
 import { loadOrCreateCertificate, type ServerCertificate } from '../../../src/rpc/tls/certificate.ts'
 import { framed } from '../../../src/rpc/transport/framing.ts'
 import { loadTransport } from '../../../src/rpc/transport/load-transport.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
-import { elapse } from '../../support/stepped-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { elapse } from '../../support/simulated/stepped-clock.ts'
 import { serve, until } from '../support/rpc-world.ts'
 
 const MIB = 1024 * 1024

@@ -11,8 +11,8 @@ import { type ClientStream, LINGER_MS_MAX } from '../../../src/rpc/streams/clien
 import { type Admission, StreamPort, type StreamPortOptions } from '../../../src/rpc/streams/stream-port.ts'
 import { createAuthority, issueCertificate } from '../../../src/rpc/tls/authority.ts'
 import { OPENING_MS_MAX } from '../../../src/rpc/transport/acceptor.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
-import { until } from '../../support/stepped-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
+import { until } from '../../support/simulated/stepped-clock.ts'
 
 const HOST = '127.0.0.1'
 const MIB = 1024 * 1024

@@ -5,7 +5,7 @@ import type { Logger } from '../../../src/base/ports.ts'
 import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
 import { type RpcServer, type RpcServerOptions, startRpcServer } from '../../../src/rpc/transport/server.ts'
 import type { Method } from '../../../src/rpc/service.ts'
-import { steppedClock as clock, until } from '../../support/stepped-clock.ts'
+import { steppedClock as clock, until } from '../../support/simulated/stepped-clock.ts'
 
 export { clock, until }
 

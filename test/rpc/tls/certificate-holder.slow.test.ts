@@ -6,7 +6,7 @@ import { createAuthority, issueCertificate } from '../../../src/rpc/tls/authorit
 import { CERTIFICATE_POLL_MS, CertificateHolder } from '../../../src/rpc/tls/certificate-holder.ts'
 import type { CertificatePair } from '../../../src/rpc/tls/certificate-maker.ts'
 import type { TlsPaths } from '../../../src/rpc/tls/tls-material.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
 import { TlsDirectory } from './tls-directory.ts'
 
 const startMs = new ManualClock().wall()

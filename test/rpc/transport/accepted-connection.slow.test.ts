@@ -23,7 +23,7 @@ import { framed } from '../../../src/rpc/transport/framing.ts'
 import { loadTransport } from '../../../src/rpc/transport/load-transport.ts'
 import { RequestRefused } from '../../../src/rpc/transport/request-refused.ts'
 import type { RpcServer, RpcServerOptions } from '../../../src/rpc/transport/server.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 import { budgetOf, grpcClient, plainSocket, same, serve, until } from '../support/rpc-world.ts'
 
 const KEY = { authorization: 'right' }

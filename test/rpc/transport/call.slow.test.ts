@@ -20,8 +20,8 @@ import {
 } from '../support/rpc-world.ts'
 import type { Signal } from '../../../src/base/signal.ts'
 import { RealClock } from '../../../src/store/real-clock.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
-import { elapse } from '../../support/stepped-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
+import { elapse } from '../../support/simulated/stepped-clock.ts'
 
 const HOUR_MS = 3_600_000
 

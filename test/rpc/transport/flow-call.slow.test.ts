@@ -6,7 +6,7 @@ import { framed } from '../../../src/rpc/transport/framing.ts'
 import type { RpcServer } from '../../../src/rpc/transport/server.ts'
 import { type Flow, type FlowMethod, GrpcCode, GrpcFailure } from '../../../src/rpc/service.ts'
 import { grpcClient, Gate, same, serve } from '../support/rpc-world.ts'
-import { elapse } from '../../support/stepped-clock.ts'
+import { elapse } from '../../support/simulated/stepped-clock.ts'
 
 const closers: (() => Promise<void> | void)[] = []
 

@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest'
 import { detectProtocol, listenFirst } from '../../../src/rpc/transport/port-gate.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { grpcClient, plainSocket, serve, unary, until } from '../support/rpc-world.ts'
-import { elapse } from '../../support/stepped-clock.ts'
+import { elapse } from '../../support/simulated/stepped-clock.ts'
 
 const path = '/t.T/Echo'
 const echo: Method = { type: 'unary', path, handle: (_context, request) => Promise.resolve(request) }

@@ -15,7 +15,7 @@ import { loadTransport } from '../../../src/rpc/transport/load-transport.ts'
 import { PROXY_HEADER_MS_MAX, ProxyGate } from '../../../src/rpc/transport/proxy-gate.ts'
 import { parseProxyHeader } from '../../../src/rpc/transport/proxy-header.ts'
 import type { OtherProtocol } from '../../../src/rpc/transport/server.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
 import { clock, keepingLogger, plainSocket, serve, until } from '../support/rpc-world.ts'
 
 const v1 = (line: string): Buffer => Buffer.from(`PROXY ${line}\r\n`)

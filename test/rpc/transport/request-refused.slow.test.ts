@@ -6,8 +6,8 @@ import type { AckMessageResponse } from '../../../src/rpc/generated/apache-servi
 import { codecOf } from '../../../src/rpc/protos.ts'
 import type { RpcServerOptions } from '../../../src/rpc/transport/server.ts'
 import { brokerErrorOf } from '../../../src/rpc/status.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
-import { SimFacade } from '../../support/sim-facade.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
+import { SimFacade } from '../../support/simulated/sim-facade.ts'
 import { budgetOf, grpcClient, serve, unary } from '../support/rpc-world.ts'
 
 /** The status is field 1 of every response of apache.rocketmq.v2 with one request, streamed or not. */

@@ -1,7 +1,7 @@
 /** A drained group leaves its cluster only when it keeps no message, and a site failover cannot lose what it has handed over. */
 import { expect, test } from 'vitest'
 import { NEVER, World } from '../../cluster/growth/world.ts'
-import { message } from '../../support/sim-broker.ts'
+import { message } from '../../support/simulated/sim-broker.ts'
 
 const drain = (world: World) =>
   world.finish(world.at('a').admin.drain({ group: 'b', cancel: false, fenceMs: 200, dryRun: false }, NEVER))

@@ -3,12 +3,12 @@ import { expect, test } from 'vitest'
 import { MemberChanges } from '../../../src/admin/member-changes.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { encodeDetails } from '../../../src/dledger/membership/member-details.ts'
-import { memberAddresses } from '../../../src/health/status/describe-member.ts'
-import { siteSwitchState } from '../../../src/health/status/interrupted-switch.ts'
-import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
+import { memberAddresses } from '../../../src/health/status/member/describe-member.ts'
+import { siteSwitchState } from '../../../src/health/status/verdict/interrupted-switch.ts'
+import { judgeGroup } from '../../../src/health/status/verdict/status-verdict.ts'
 import { down, up } from '../../cli/made-up.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
-import { SimGroup, type SimMember } from '../../support/sim-group.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
+import { SimGroup, type SimMember } from '../../support/simulated/sim-group.ts'
 
 const DELAY_MS = 25
 const siteOf = ({ id }: SimMember): string => (id <= 3 ? 'east' : 'west')

@@ -14,7 +14,7 @@ import { readForkTime } from '../../../src/cluster/growth/fork-time.ts'
 import { FAILOVER, writeFailovers } from '../../../src/dledger/membership/failover-history.ts'
 import { RejoinReport } from '../../../src/ops/deploy/rejoin-report.ts'
 import type { Operator } from '../../../src/ops/operator.ts'
-import { bodyText, groupRequest, half, message, requestKey } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, half, message, requestKey } from '../../support/simulated/sim-broker.ts'
 import { type Backup, NEVER, World } from '../../cluster/growth/world.ts'
 
 const HOUR_MS = 3_600_000

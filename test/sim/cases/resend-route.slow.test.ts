@@ -6,7 +6,7 @@ import { fingerprintOf } from '../../../src/broker/restore/restored-message.ts'
 import { TopicRestore } from '../../../src/broker/restore/topic-restore.ts'
 import { routeAmong } from '../../../src/ops/resend/resend-route.ts'
 import { NEVER, World } from '../../cluster/growth/world.ts'
-import { SimCluster } from '../../support/sim-resend.ts'
+import { SimCluster } from '../../support/simulated/sim-resend.ts'
 import { storedFor } from '../../support/stored.ts'
 
 const name = 'orders'

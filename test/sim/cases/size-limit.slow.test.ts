@@ -2,9 +2,15 @@
 import { expect, test, vi } from 'vitest'
 import { encodeLedgerCommand } from '../../../src/broker/api/ledger.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
-import { directorySize, sizeLimitWarnings } from '../../../src/health/status/directory-size.ts'
+import { directorySize, sizeLimitWarnings } from '../../../src/health/status/member/directory-size.ts'
 import { appendOf } from '../../support/ledger-append.ts'
-import { delayed, LONG_TICKS, message, requestKey, type SimBroker } from '../../support/sim-broker.ts'
+import {
+  delayed,
+  LONG_TICKS,
+  message,
+  requestKey,
+  type SimBroker,
+} from '../../support/simulated/sim-broker.ts'
 import { AmqpWorld, sendOf } from '../../broker/support/amqp-world.ts'
 import { MqttWorld, publishOf } from '../../broker/support/mqtt-world.ts'
 import { numbered, RetentionWorld, SEGMENT_BYTES } from '../../broker/support/retention-world.ts'

@@ -4,7 +4,7 @@ import { RETENTION_KINDS } from '../../../src/base/attributes/topic.ts'
 import { HOUR_MS } from '../../../src/base/units.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
 import { RetentionWorld, SEGMENT_BYTES } from '../../broker/support/retention-world.ts'
-import { delayed, message, requestKey } from '../../support/sim-broker.ts'
+import { delayed, message, requestKey } from '../../support/simulated/sim-broker.ts'
 
 const RETENTION = { hours: 72, graceHours: 0, bytes: 8 * SEGMENT_BYTES, awayBytes: 0 }
 const LOWERED = { retention: { ...RETENTION, hours: 24 } }

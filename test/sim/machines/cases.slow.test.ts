@@ -10,7 +10,7 @@ import {
 import { encodeSnapshotCall } from '../../../src/dledger/snapshot/snapshot-calls.ts'
 import { clearDoubt } from '../../../src/ops/member/forced-repairs.ts'
 import { SNAPSHOT_CALL } from '../../../src/routing/replication-calls.ts'
-import { stub } from '../service/status.ts'
+import { stub } from '../service/checks/status.ts'
 import { type Machine, World } from './world.ts'
 
 /** A healthy group, with its leader first. */

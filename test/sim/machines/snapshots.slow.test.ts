@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { TERM_STARTS_MAX } from '../../../src/dledger/rollback/witness-file.ts'
 import { copyNames } from '../../../src/dledger/set-aside/layout.ts'
-import { copyOn, exportOf } from '../../support/set-aside.ts'
+import { copyOn, exportOf } from '../../support/simulated/set-aside.ts'
 import { LOG_SHAPE } from '../service/settings.ts'
 import { elect, fork, passFloor, startWithRetention } from './forks.ts'
 import type { Machine, World } from './world.ts'

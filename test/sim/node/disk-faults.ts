@@ -3,7 +3,7 @@
  * operation, and the operation waits for the returned promise.
  */
 import type { Prng } from '../../../src/base/prng.ts'
-import { SimDiskError, type DiskOperation } from '../../support/sim-disk.ts'
+import { SimDiskError, type DiskOperation } from '../../support/simulated/sim-disk.ts'
 import type { NodeSettings } from './node-settings.ts'
 import type { Scheduler } from '../shared/scheduler.ts'
 import type { Tally } from '../shared/tally.ts'

@@ -1,7 +1,7 @@
 /** The operator who follows the advice of `status` when a doubt blocks every election (docs/operating/recovery.md). */
 import { assert } from '../../../src/base/assert.ts'
 import { abandonDoubt } from '../../../src/dledger/repair/doubt-file.ts'
-import { QuietLogger } from '../../support/manual-clock.ts'
+import { QuietLogger } from '../../support/simulated/manual-clock.ts'
 import { currentMembers } from './node-operator.ts'
 import type { NodeWorld } from './node-world.ts'
 

@@ -6,7 +6,7 @@ import type { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { parseHeader, RECORD_HEADER_BYTES } from '../../../src/dledger/log/files/record-codec.ts'
 import { LOG_FOLDER, segmentPath, segmentStart } from '../../../src/dledger/log/files/segment.ts'
 import { SIDE_ENDING } from '../../../src/dledger/snapshot/side-files.ts'
-import type { SimDisk } from '../../support/sim-disk.ts'
+import type { SimDisk } from '../../support/simulated/sim-disk.ts'
 
 const BASE_BYTES_MAX = 65_536
 /** Marker files that exist while a received state is not yet installed. */

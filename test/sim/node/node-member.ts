@@ -27,8 +27,8 @@ import {
   type Ready,
   type TransferOutcome,
 } from '../../../src/raft/index.ts'
-import { SimCrash, SimDisk, SimDiskError } from '../../support/sim-disk.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import { SimCrash, SimDisk, SimDiskError } from '../../support/simulated/sim-disk.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 import type { AppendMachine, AppendReply } from '../workloads/append-machine.ts'
 import { DurableLog } from './durable-log.ts'
 import type { DiskFaults } from './disk-faults.ts'

@@ -3,7 +3,7 @@ import { types } from 'node:util'
 import type { LogIndex } from '../../../src/base/brand.ts'
 import type { Kv, KvRows } from '../../../src/base/ports.ts'
 import type { Input, Raft, Ready } from '../../../src/raft/index.ts'
-import { SimCrash } from '../../support/sim-disk.ts'
+import { SimCrash } from '../../support/simulated/sim-disk.ts'
 import { AppendMachine, type AppendReply } from '../workloads/append-machine.ts'
 import type { Row } from '../core/tables.ts'
 

@@ -1,6 +1,6 @@
 /** Implements `DeployedCluster` on the simulated members. It follows `connect-cluster.ts` and `member-changes.ts`. */
 import { BrokerError } from '../../../src/base/errors.ts'
-import { judgeCluster } from '../../../src/health/status/cluster-verdict.ts'
+import { judgeCluster } from '../../../src/health/status/cluster/cluster-verdict.ts'
 import type { GroupVerdict } from '../../../src/health/status/status-facts.ts'
 import { gather } from '../../../src/health/status/status-gather.ts'
 import { type DeployedCluster, leaderAddresses } from '../../../src/ops/deploy/deployed-cluster.ts'

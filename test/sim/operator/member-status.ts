@@ -2,7 +2,7 @@
 import { logIndex, nodeId } from '../../../src/base/brand.ts'
 import { rejoinReasonOf } from '../../../src/broker/groups/directory-watch.ts'
 import { storedSuccessor } from '../../../src/dledger/membership/cluster-lineage.ts'
-import { siteSwitchState } from '../../../src/health/status/interrupted-switch.ts'
+import { siteSwitchState } from '../../../src/health/status/verdict/interrupted-switch.ts'
 import type { Configuration } from '../../../src/raft/types.ts'
 import type { MemberAddress, MemberStatus, SiteSwitchState } from '../../../src/rpc/generated/admin-types.ts'
 import { state, reporting } from '../../cli/made-up.ts'

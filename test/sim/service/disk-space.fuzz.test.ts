@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest'
 import { queueOffset } from '../../../src/base/brand.ts'
 import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
-import { message } from '../../support/sim-broker.ts'
+import { message } from '../../support/simulated/sim-broker.ts'
 import { Trace } from '../shared/trace.ts'
-import { Cluster } from './cluster.ts'
-import { initialFrames } from './initial-state.ts'
-import type { Service, ServiceMember } from './member.ts'
+import { Cluster } from './member/cluster.ts'
+import { initialFrames } from './member/initial-state.ts'
+import type { Service, ServiceMember } from './member/member.ts'
 import { drawServiceSettings, LOG_SHAPE, SERVICE_FAULTS, type ServiceSettings } from './settings.ts'
 
 const KEPT = 50

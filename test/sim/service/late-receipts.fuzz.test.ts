@@ -14,8 +14,8 @@ import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { OWN_CLIENT_HEADER } from '../../../src/rpc/own-client-headers.ts'
 import { draftMessage, sendBytes, systemOf, v2 } from '../../frontends/grpc/support/facade-world.ts'
 import { readItems, receiveBytes } from '../../frontends/grpc/support/receive-world.ts'
-import type { Cluster } from './cluster.ts'
-import { FrontEnd } from './front-end.ts'
+import type { Cluster } from './member/cluster.ts'
+import { FrontEnd } from './member/front-end.ts'
 import { simulate } from './simulate.ts'
 
 const NEVER = new AbortController().signal

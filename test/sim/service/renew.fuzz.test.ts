@@ -7,8 +7,8 @@ import type { Status } from '../../../src/rpc/generated/apache-definition.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { draftMessage, sendBytes, v2 } from '../../frontends/grpc/support/facade-world.ts'
 import { readItems, receiveBytes } from '../../frontends/grpc/support/receive-world.ts'
-import type { Cluster } from './cluster.ts'
-import { FrontEnd } from './front-end.ts'
+import type { Cluster } from './member/cluster.ts'
+import { FrontEnd } from './member/front-end.ts'
 import { simulate } from './simulate.ts'
 
 const topic = { name: 'long' }

@@ -13,8 +13,8 @@ import {
   type ServiceFault,
   type ServiceSettings,
 } from './settings.ts'
-import { TRACE_TARGETS } from './trace-oracle.ts'
-import { KIND_NAMES } from './watchdog.ts'
+import { TRACE_TARGETS } from './checks/trace-oracle.ts'
+import { KIND_NAMES } from './checks/watchdog.ts'
 
 const MQTT_PARTS: readonly (Operation<unknown> | Step)['type'][] = [
   'connect',

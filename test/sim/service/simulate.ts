@@ -1,9 +1,9 @@
 /** Runs a written scenario in the service simulator. */
 import { Trace } from '../shared/trace.ts'
-import { Cluster } from './cluster.ts'
-import { initialFrames } from './initial-state.ts'
+import { Cluster } from './member/cluster.ts'
+import { initialFrames } from './member/initial-state.ts'
 import { drawServiceSettings, SERVICE_FAULTS } from './settings.ts'
-import { statusOf } from './status.ts'
+import { statusOf } from './checks/status.ts'
 
 /** Runs a scenario on a healthy group, which must be healthy again afterwards. That includes equal digests. */
 export async function simulate(scenario: (cluster: Cluster) => Promise<void>): Promise<void> {

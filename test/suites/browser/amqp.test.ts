@@ -1,6 +1,11 @@
 /** The JMS and AMQP page, with a client whose id and names look like markup. */
 import { expect, test } from 'vitest'
-import { connectApplication, durableTopic, openConsumer, sendTexts } from '../../support/amqp-application.ts'
+import {
+  connectApplication,
+  durableTopic,
+  openConsumer,
+  sendTexts,
+} from '../../support/clients/amqp-application.ts'
 import { WAIT } from './support/cluster.ts'
 import { accessibilityViolations, screenshot, useConsole } from './support/console.ts'
 

@@ -1,6 +1,6 @@
 /** The MQTT page, with clients whose ids, names and payloads look like markup. */
 import { expect, test } from 'vitest'
-import { connectDevice } from '../../support/mqtt-device.ts'
+import { connectDevice } from '../../support/clients/mqtt-device.ts'
 import { WAIT } from './support/cluster.ts'
 import { accessibilityViolations, screenshot, useConsole } from './support/console.ts'
 

@@ -3,8 +3,13 @@ import type { Page } from 'playwright-core'
 import rhea from 'rhea'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { MessageType } from '../../../src/rpc/generated/apache-enums.ts'
-import { connectApplication, durableTopic, openConsumer, sendTexts } from '../../support/amqp-application.ts'
-import { connectDevice } from '../../support/mqtt-device.ts'
+import {
+  connectApplication,
+  durableTopic,
+  openConsumer,
+  sendTexts,
+} from '../../support/clients/amqp-application.ts'
+import { connectDevice } from '../../support/clients/mqtt-device.ts'
 import { ADMIN, WAIT } from './support/cluster.ts'
 import { screenshot, useConsole } from './support/console.ts'
 import { openTransaction } from './support/demo.ts'

@@ -7,7 +7,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, write
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, vi } from 'vitest'
-import { CHECKOUT } from '../integration/installed-package.ts'
+import { CHECKOUT } from '../integration/package/installed-package.ts'
 import { type Job, jobOf } from '../integration/machines/machines.ts'
 
 export const WAIT = { timeout: 300_000, interval: 1_000 }

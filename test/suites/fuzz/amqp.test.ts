@@ -9,8 +9,8 @@ import { FRAME_BYTES_MAX } from '../../../src/base/amqp/amqp-limits.ts'
 import { AmqpReader } from '../../../src/base/amqp/reader.ts'
 import { CODE } from '../../../src/base/amqp/types.ts'
 import { BytesError } from '../../../src/base/bytes.ts'
-import { performatives, saslBodies } from '../../support/amqp-frames.ts'
-import { chunking, damage } from '../../support/mqtt-packets.ts'
+import { performatives, saslBodies } from '../../support/clients/amqp-frames.ts'
+import { chunking, damage } from '../../support/clients/mqtt-packets.ts'
 
 const frames = fc.oneof(
   { arbitrary: performatives.map((body) => encodeFrame(1, body)), weight: 4 },

@@ -18,10 +18,10 @@ import {
   type BackupManifest,
   type BackupRow,
 } from '../../../src/dledger/snapshot/backup-frames.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
-import { groupRequest, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
-import { SimDisk } from '../../support/sim-disk.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
+import { groupRequest, SimBroker, SMALL_LOG } from '../../support/simulated/sim-broker.ts'
+import { SimDisk } from '../../support/simulated/sim-disk.ts'
+import { SimKv } from '../../support/simulated/sim-kv.ts'
 
 const RUNS = Number(process.env['FUZZ_REQUESTS'] ?? 25_000) / 250
 const SEED = Number(process.env['FUZZ_SEED'] ?? 1)

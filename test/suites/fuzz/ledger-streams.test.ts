@@ -5,9 +5,9 @@ import type { LedgerCalls } from '../../../src/rpc/generated/ledger-types.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import { type CallContext, type Flow, GrpcCode, GrpcFailure, type Method } from '../../../src/rpc/service.ts'
 import { FakeStream } from '../../frontends/grpc/support/fake-stream.ts'
-import { simAdmin } from '../../support/sim-admin.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
-import { SimFacade } from '../../support/sim-facade.ts'
+import { simAdmin } from '../../support/simulated/sim-admin.ts'
+import { SimBroker } from '../../support/simulated/sim-broker.ts'
+import { SimFacade } from '../../support/simulated/sim-facade.ts'
 import { fuzzedCalls } from './requests.ts'
 
 const RUNS = Number(process.env['FUZZ_REQUESTS'] ?? 25_000) / 100

@@ -7,9 +7,9 @@ import { expect, test } from 'vitest'
 import { onDefect } from '../../../src/base/health/defects.ts'
 import { clientMemoryOf } from '../../../src/core/holder/connection-memory.ts'
 import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
-import { QuietLogger, settle } from '../../support/manual-clock.ts'
-import { chunking, connects, damage, requests } from '../../support/mqtt-packets.ts'
-import { SimMqtt } from '../../support/sim-mqtt.ts'
+import { QuietLogger, settle } from '../../support/simulated/manual-clock.ts'
+import { chunking, connects, damage, requests } from '../../support/clients/mqtt-packets.ts'
+import { SimMqtt } from '../../support/simulated/sim-mqtt.ts'
 
 const PEER = { host: '127.0.0.1', port: 1, isTls: false, certificateName: undefined }
 const nothing = (): void => undefined

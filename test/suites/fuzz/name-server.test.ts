@@ -8,7 +8,7 @@ import { codecOf } from '../../../src/rpc/protos.ts'
 import { type CallContext, GrpcCode, GrpcFailure } from '../../../src/rpc/service.ts'
 import { registration } from '../../namesrv/made-up.ts'
 import { clock, grpcClient, unary } from '../../rpc/support/rpc-world.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
 import { fuzzedCalls } from './requests.ts'
 
 const RUNS = Number(process.env['FUZZ_REQUESTS'] ?? 25_000) / 25

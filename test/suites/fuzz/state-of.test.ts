@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
 import { stateOf } from './state-of.ts'
 
 test('the state shows the topics of a group, deadlines, attempts and cursors, and not that time passes', async () => {

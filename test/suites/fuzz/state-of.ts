@@ -1,12 +1,12 @@
 /** What a refused request must not change, as a text to compare. */
 import { queueOffset } from '../../../src/base/brand.ts'
 import type { QueueNumber } from '../../../src/broker/machine/commands.ts'
-import { attemptOf } from '../../../src/broker/machine/consume/delivery-number.ts'
+import { attemptOf } from '../../../src/broker/machine/consume/claims/delivery-number.ts'
 import { isDeadLetterTopic } from '../../../src/broker/machine/catalog/topics.ts'
 import type { MachineView } from '../../../src/broker/machine/machine-view.ts'
 import type { GroupView } from '../../../src/broker/machine/view.ts'
 import { allQueuesOf } from '../../../src/broker/catalog/topic-queues.ts'
-import type { SimBroker } from '../../support/sim-broker.ts'
+import type { SimBroker } from '../../support/simulated/sim-broker.ts'
 
 /**
  * Meanwhile messages come due and become dead letters: what waits, what is in flight and what stands in queues is

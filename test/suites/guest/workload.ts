@@ -5,7 +5,7 @@ import { Admin } from '../../../harness/clients/admin.ts'
 import { LedgerClient } from '../../../harness/clients/ledger-client.ts'
 import { RawClient } from '../../../harness/clients/raw-client.ts'
 import { eventually } from '../../../harness/wait.ts'
-import { PullClient } from '../../support/pull-client.ts'
+import { PullClient } from '../../support/clients/pull-client.ts'
 
 /** The name of the topic, of the consumer group and of the ledger. */
 const NAME = 'power'

@@ -17,7 +17,7 @@ import { loadBrokerConfig } from '../../../src/config/config-file.ts'
 import { AccessSetup } from '../../../src/member/access.ts'
 import { MemberTls } from '../../../src/member/own-certificate.ts'
 import { startMember } from '../../../src/member/start-member.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../support/simulated/manual-clock.ts'
 
 const STEP_MS = 2
 /** The step while the test waits only for timers of the members. */

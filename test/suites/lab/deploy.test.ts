@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type Document, parseDocument } from 'yaml'
 import { releaseBuild } from '../../../jepsen-like/builds/build.ts'
-import { copyPackage } from '../integration/installed-package.ts'
+import { copyPackage } from '../integration/package/installed-package.ts'
 import { Lab, SERVERS } from './lab.ts'
 import { Workstation } from './workstation.ts'
 

@@ -1,7 +1,7 @@
 /** `dledger deploy` on hosts that are unfit or minimal. The tests of a lab build on each other. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { releaseBuild } from '../../../jepsen-like/builds/build.ts'
-import { copyPackage } from '../integration/installed-package.ts'
+import { copyPackage } from '../integration/package/installed-package.ts'
 import { Lab, SERVERS } from './lab.ts'
 import { Workstation } from './workstation.ts'
 

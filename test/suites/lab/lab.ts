@@ -15,7 +15,7 @@ import {
   type InstalledPackage,
   installPackage,
   publicDirectory,
-} from '../integration/installed-package.ts'
+} from '../integration/package/installed-package.ts'
 import { type Job, jobOf } from '../integration/machines/machines.ts'
 
 export const SERVERS = ['vm1', 'vm2', 'vm3'] as const

@@ -1,7 +1,7 @@
 /** The move of a log to a disk of its own, as docs/operating/disks.md describes it, on hosts that run systemd. */
 import { readFileSync } from 'node:fs'
 import { afterAll, afterEach, expect, test } from 'vitest'
-import { copyPackage } from '../integration/installed-package.ts'
+import { copyPackage } from '../integration/package/installed-package.ts'
 import { Lab, SERVERS } from './lab.ts'
 import { Workstation } from './workstation.ts'
 

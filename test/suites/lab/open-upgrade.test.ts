@@ -2,7 +2,7 @@
 import { afterAll, afterEach, expect, test } from 'vitest'
 import { LAST_RELEASE } from '../../../harness/releases.ts'
 import { releasePackage } from '../../../jepsen-like/builds/build.ts'
-import { copyPackage } from '../integration/installed-package.ts'
+import { copyPackage } from '../integration/package/installed-package.ts'
 import { Lab, SERVERS } from './lab.ts'
 import { Workstation } from './workstation.ts'
 

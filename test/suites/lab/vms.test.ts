@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
-import { CHECKOUT } from '../integration/installed-package.ts'
+import { CHECKOUT } from '../integration/package/installed-package.ts'
 import { blocksUnder } from '../integration/machines/manual.ts'
 import { CHECKOUT_PATH, Lab, SERVERS } from './lab.ts'
 

@@ -1,7 +1,7 @@
 /** An operator's mistakes and the ways back from them, on one group of hosts that run systemd. The tests build on each other. */
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { releaseBuild } from '../../../jepsen-like/builds/build.ts'
-import { copyPackage } from '../integration/installed-package.ts'
+import { copyPackage } from '../integration/package/installed-package.ts'
 import { Lab, SERVERS } from './lab.ts'
 import { Workstation } from './workstation.ts'
 

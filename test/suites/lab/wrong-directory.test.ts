@@ -1,6 +1,6 @@
 /** Commands from a directory that does not describe the hosts. Groups of one voter keep the scenarios short. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { copyPackage } from '../integration/installed-package.ts'
+import { copyPackage } from '../integration/package/installed-package.ts'
 import { Lab } from './lab.ts'
 import { Workstation } from './workstation.ts'
 

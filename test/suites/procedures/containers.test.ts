@@ -8,7 +8,7 @@ import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
 import { noNamespaces } from '../../../jepsen-like/cluster/namespaces.ts'
 import { textOf } from '../../support/tree.ts'
-import { type InstalledPackage, copyPackage } from '../integration/installed-package.ts'
+import { type InstalledPackage, copyPackage } from '../integration/package/installed-package.ts'
 import { type Job, Machines, WORKSTATION } from '../integration/machines/machines.ts'
 import { blocksUnder } from '../integration/machines/manual.ts'
 

@@ -12,7 +12,7 @@ import { WAIT } from '../../../harness/wait.ts'
 import { StateLoader } from '../../../src/broker/machine/rows/loader.ts'
 import { LedgerMachine } from '../../../src/broker/machine/ledger/index.ts'
 import { LevelKv } from '../../../src/store/level-kv.ts'
-import { allRows } from '../../support/derived-data.ts'
+import { allRows } from '../../support/simulated/derived-data.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { cli, editConfig, startInVain } from '../integration/programs.ts'
 

@@ -16,7 +16,7 @@ import {
 } from '../../../jepsen-like/cluster/namespaces.ts'
 import { SUMMARY_FILE, type Summary } from '../../../jepsen-like/report/summary.ts'
 import { runScript } from '../../../jepsen-like/scripts.ts'
-import { type Probe, startProbe } from '../../tools/jepsen-like/udp-probe.ts'
+import { type Probe, startProbe } from '../../tools/jepsen-like/faults/udp-probe.ts'
 
 const RUNNER = join(projectFolder(), 'scripts', 'jepsen.mjs')
 const RUN_MS_MAX = 240_000

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { noNamespaces } from '../../../jepsen-like/cluster/namespaces.ts'
-import { copyPackage } from '../integration/installed-package.ts'
+import { copyPackage } from '../integration/package/installed-package.ts'
 import { Machines, WORKSTATION } from '../integration/machines/machines.ts'
 import { blocksUnder } from '../integration/machines/manual.ts'
 

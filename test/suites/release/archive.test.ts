@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { serverPort } from '../../../harness/ports.ts'
 import { PROGRAM_VERSION } from '../../../src/observe/version.ts'
-import { CHECKOUT, npm, publicDirectory, UNPRIVILEGED } from '../integration/installed-package.ts'
+import { CHECKOUT, npm, publicDirectory, UNPRIVILEGED } from '../integration/package/installed-package.ts'
 
 const exec = promisify(execFile)
 

@@ -10,8 +10,8 @@ import { Group } from '../../../harness/group.ts'
 import { WAIT } from '../../../harness/wait.ts'
 import * as api from '../../../src/client/index.ts'
 import { PROGRAM_VERSION } from '../../../src/observe/version.ts'
-import { CHECKOUT, npm, publicDirectory } from '../integration/installed-package.ts'
-import { compileApp, installedFiles } from '../integration/package-user.ts'
+import { CHECKOUT, npm, publicDirectory } from '../integration/package/installed-package.ts'
+import { compileApp, installedFiles } from '../integration/package/package-user.ts'
 
 const exec = promisify(execFile)
 const TOOLS = [

@@ -3,8 +3,8 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { onTestFinished, test } from 'vitest'
-import { installation, npm, publicDirectory } from '../integration/installed-package.ts'
-import { expectUsable, unbuiltClone } from '../integration/package-user.ts'
+import { installation, npm, publicDirectory } from '../integration/package/installed-package.ts'
+import { expectUsable, unbuiltClone } from '../integration/package/package-user.ts'
 
 test('an installation from a Git repository runs dev, produce, consume and the client, and ignores HTTP proxies', async () => {
   const directory = publicDirectory()

@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { Client } from '../../../src/client/index.ts'
 import type { TestBroker } from '../../../src/testing/api.ts'
-import { CHECKOUT, npm, pack, publicDirectory } from '../integration/installed-package.ts'
+import { CHECKOUT, npm, pack, publicDirectory } from '../integration/package/installed-package.ts'
 
 const EXAMPLES = ['kv-store.ts', 'single-job.py']
 const WAIT = { timeout: 120_000, interval: 100 }

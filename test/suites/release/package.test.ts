@@ -12,8 +12,13 @@ import {
   installPackage,
   pack,
   publicDirectory,
-} from '../integration/installed-package.ts'
-import { CHECKOUT_COMMAND, expectUsable, installedFiles, unbuiltClone } from '../integration/package-user.ts'
+} from '../integration/package/installed-package.ts'
+import {
+  CHECKOUT_COMMAND,
+  expectUsable,
+  installedFiles,
+  unbuiltClone,
+} from '../integration/package/package-user.ts'
 
 const exec = promisify(execFile)
 const INSTALL_MS_MAX = 900_000

@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { licensedPackages } from '../../../scripts/licenses.mjs'
 import { PROGRAM_VERSION } from '../../../src/observe/version.ts'
-import { CHECKOUT, npm, publicDirectory } from '../integration/installed-package.ts'
+import { CHECKOUT, npm, publicDirectory } from '../integration/package/installed-package.ts'
 
 interface Sbom {
   readonly components: readonly {

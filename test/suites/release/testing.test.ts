@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { CHECKOUT, npm, pack, publicDirectory } from '../integration/installed-package.ts'
+import { CHECKOUT, npm, pack, publicDirectory } from '../integration/package/installed-package.ts'
 
 const RUNNERS = ['jest@29.7.0', 'vitest@4.1.12', '@types/node@20.19.43']
 const RUN_MS_MAX = 120_000

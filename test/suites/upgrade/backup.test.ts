@@ -6,7 +6,7 @@ import { runCli, tryCli } from '../../../harness/clients/cli.ts'
 import { GROUP_NAME } from '../../../harness/group.ts'
 import { LAST_RELEASE } from '../../../harness/releases.ts'
 import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
-import { AgingGroup } from '../integration/aging-group.ts'
+import { AgingGroup } from '../integration/storage/aging-group.ts'
 import { editConfig } from '../integration/programs.ts'
 import { levelBecomes } from './rolling-upgrade.ts'
 

@@ -9,8 +9,8 @@ import { HOUR_MS } from '../../../src/base/units.ts'
 import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { RequestCode } from '../../../src/frontends/classic/codes.ts'
 import { decodeRecord } from '../../frontends/classic/message/classic-messages.ts'
-import { durableTopic } from '../../support/amqp-application.ts'
-import { AgingGroup, numbered } from '../integration/aging-group.ts'
+import { durableTopic } from '../../support/clients/amqp-application.ts'
+import { AgingGroup, numbered } from '../integration/storage/aging-group.ts'
 import { levelBecomes } from './rolling-upgrade.ts'
 
 const LONG_RETENTION_MS = 90 * 24 * HOUR_MS

@@ -4,8 +4,8 @@ import { GROUP_NAME } from '../../../harness/group.ts'
 import type { Member } from '../../../harness/member.ts'
 import { ClassicClient, type ClassicQueue } from '../../../jepsen-like/clients/classic.ts'
 import { MessagingClient } from '../../../src/client/tools/messaging.ts'
-import { connectAmqp } from '../integration/amqp-client.ts'
-import { connectDevice } from '../../support/mqtt-device.ts'
+import { connectAmqp } from '../integration/protocols/amqp-client.ts'
+import { connectDevice } from '../../support/clients/mqtt-device.ts'
 
 const WAIT_SECONDS = 2
 const INVISIBLE_SECONDS = 10

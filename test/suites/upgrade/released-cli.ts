@@ -6,7 +6,7 @@ import { programOf } from '../../../harness/processes.ts'
 import { LAST_RELEASE } from '../../../harness/releases.ts'
 import { SLOW_WAIT } from '../../../harness/wait.ts'
 import { releaseBuild } from '../../../jepsen-like/builds/build.ts'
-import type { AgingGroup } from '../integration/aging-group.ts'
+import type { AgingGroup } from '../integration/storage/aging-group.ts'
 
 interface Command {
   /** NAME is different in each pass. */

@@ -6,7 +6,7 @@ import { LAST_RELEASE } from '../../../harness/releases.ts'
 import { WAIT } from '../../../harness/wait.ts'
 import { checkDigests } from '../../../jepsen-like/checkers/digests.ts'
 import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
-import { AgingGroup } from '../integration/aging-group.ts'
+import { AgingGroup } from '../integration/storage/aging-group.ts'
 
 /** Clients that keep sending and consuming while members restart. */
 export interface Traffic {

@@ -5,9 +5,9 @@ import { ClassicClient } from '../../../jepsen-like/clients/classic.ts'
 import { TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
 import { HOUR_MS } from '../../../src/base/units.ts'
 import { MessagingClient } from '../../../src/client/tools/messaging.ts'
-import { type AgingGroup, numbered } from '../integration/aging-group.ts'
-import { durableTopic } from '../../support/amqp-application.ts'
-import { connectDevice } from '../../support/mqtt-device.ts'
+import { type AgingGroup, numbered } from '../integration/storage/aging-group.ts'
+import { durableTopic } from '../../support/clients/amqp-application.ts'
+import { connectDevice } from '../../support/clients/mqtt-device.ts'
 import { classicQueueAt, resumingSession } from './protocols.ts'
 
 /** The delay of messages and the invisible time of deliveries. It is longer than the test. */

@@ -1,5 +1,5 @@
 /** Renders the table of docs/stability.md from the record of the full run. `npm run generate` writes it. */
-import { table, withGenerated } from '../../support/generated-tables.ts'
+import { table, withGenerated } from '../../support/source/generated-tables.ts'
 import { textOf } from '../../support/tree.ts'
 
 export const REFERENCE_PATH = 'docs/stability.md'

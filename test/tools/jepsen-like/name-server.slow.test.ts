@@ -4,8 +4,8 @@ import { NameServerClients } from '../../../src/namesrv/client.ts'
 import { startNameServer } from '../../../src/namesrv/server.ts'
 import { registration } from '../../namesrv/made-up.ts'
 import { silentLogger } from '../../namesrv/silent-logger.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
-import { steppedClock } from '../../support/stepped-clock.ts'
+import { ManualClock } from '../../support/simulated/manual-clock.ts'
+import { steppedClock } from '../../support/simulated/stepped-clock.ts'
 
 const MEMBERS = [1, 2, 3]
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { checkInjected } from '../../../jepsen-like/checkers/injected.ts'
 import { verdictOfTooFewWrites, verdictOfSlow } from '../../../jepsen-like/verdict.ts'
 import { judgeQueue } from '../../../jepsen-like/workloads/judges.ts'
-import { HistoryBuilder } from './history-builder.ts'
+import { HistoryBuilder } from './checkers/history-builder.ts'
 
 const STEADY = { wasStalled: false, isShared: false }
 const SHARED = { wasStalled: false, isShared: true }

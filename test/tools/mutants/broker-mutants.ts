@@ -14,7 +14,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       'isRecorded(state, other)',
     ],
   ]),
-  ...mutantsOf('broker/retention/size-limit.ts', null, [
+  ...mutantsOf('broker/retention/space/size-limit.ts', null, [
     [
       'keeps twice the live data, so that no limit frees a full disk',
       'const LIVE_SLACK_SHARE = 1 / 8',
@@ -59,7 +59,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     ['resends to a draining group', 'holders.filter(({ isActive }) => isActive)', 'holders'],
     ['resends an ordered message to its former owner', 'return hasKey ?', 'return hasKey && hash < 0n ?'],
   ]),
-  ...mutantsOf('broker/retention/quota-account.ts', null, [
+  ...mutantsOf('broker/retention/keeping/quota-account.ts', null, [
     [
       'counts an overrun against every owner',
       'if (overruns.size === 0) return bytes',
@@ -71,7 +71,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       'this.#settledQuota === undefined',
     ],
   ]),
-  ...mutantsOf('broker/retention/retained-budget.ts', null, [
+  ...mutantsOf('broker/retention/keeping/retained-budget.ts', null, [
     [
       'admits an owner that has an overrun',
       'account.overruns.has(owner) ? 0 : this.#bytesMax()',
@@ -83,7 +83,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       '',
     ],
   ]),
-  ...mutantsOf('broker/retention/overruns.ts', null, [
+  ...mutantsOf('broker/retention/keeping/overruns.ts', null, [
     [
       'refuses a small topic for the last bytes of a full one',
       'ROOM_SHARE_MIN = 1 / 256',
@@ -95,7 +95,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       'largest !== undefined && total < 0 &&',
     ],
   ]),
-  ...mutantsOf('health/status/status-verdict.ts', null, [
+  ...mutantsOf('health/status/verdict/status-verdict.ts', null, [
     ['is healthy while the quota refuses a topic', '...quotaFindings(leader),', ''],
   ]),
   ...mutantsOf('broker/settings/keeping-preview.ts', null, [
@@ -105,13 +105,13 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       'retention.under({})',
     ],
   ]),
-  ...mutantsOf('broker/retention/compaction.ts', null, [
+  ...mutantsOf('broker/retention/floor/compaction.ts', null, [
     ['copies relayed messages in a compaction', '    await trimRelayed(this.#options)\n', ''],
   ]),
   ...mutantsOf('broker/machine/queue/send.ts', 'broker', [
     ['stores a repeat again', 'if (sent !== undefined) {', 'if (sent !== undefined && i < 0) {'],
   ]),
-  ...mutantsOf('broker/machine/consume/pop.ts', 'broker', [
+  ...mutantsOf('broker/machine/consume/claims/pop.ts', 'broker', [
     ['hands out what is held', 'held.visibleAt > state.timeWithLeader || held.exhausted)', 'held.exhausted)'],
     ['takes acks of older deliveries', 'held.delivery === delivery.attempt && held', 'held'],
   ]),

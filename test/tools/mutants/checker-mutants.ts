@@ -13,7 +13,7 @@ export const CHECKER_MUTANTS: readonly Mutant[] = [
     ],
     ['lets a new message pass those that wait', ' || lane.parked.count > 0) return false', ') return false'],
   ]),
-  ...mutantsOf('broker/machine/consume/claim-ownership.ts', null, [
+  ...mutantsOf('broker/machine/consume/claims/claim-ownership.ts', null, [
     ['commits past what is not acked', 'first?.acked === true; first', 'first !== undefined; first'],
   ]),
   ...mutantsOf('broker/machine/fifo/lane.ts', null, [
@@ -40,7 +40,7 @@ export const CHECKER_MUTANTS: readonly Mutant[] = [
       '',
     ],
   ]),
-  ...mutantsOf('health/status/describe-member.ts', null, [
+  ...mutantsOf('health/status/member/describe-member.ts', null, [
     ['stays healthy after finding an unreadable message', 'facts.broker.unreadable.problems', '[]'],
   ]),
   ...mutantsOf('broker/machine/queue/append-staged.ts', null, [

@@ -35,7 +35,7 @@ const BUGS: readonly Bug[] = [
     'if (index === undefined || baseIndex > 0) return undefined',
   ],
   [
-    'broker/retention/message-mover.ts',
+    'broker/retention/floor/message-mover.ts',
     'trims a queue of young messages instead of moving a due message in it',
     'if (offset < (expiredEnds.get(queue) ?? 0)) continue',
     `if (offset < (expiredEnds.get(queue) ?? 0)) continue
@@ -60,7 +60,7 @@ const BUGS: readonly Bug[] = [
     'const { applied, rows: tableRows } = await verifiedTables(disk, kv, Infinity, examineAnyLevel)\n    const [base, lastIndex, end] = [index.base, applied.index, index.endOf(applied.index)]',
   ],
   [
-    'broker/retention/late-pointers.ts',
+    'broker/retention/floor/late-pointers.ts',
     'deletes the delayed and transactional classic messages of a NORMAL or FIFO topic when they are due',
     'for (const { page } of view.latePages(',
     `const topic = view.topicById(view.queue(queue)?.topicId ?? 0)

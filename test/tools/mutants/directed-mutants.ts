@@ -2,14 +2,14 @@
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const DIRECTED_MUTANTS: readonly Mutant[] = [
-  ...mutantsOf('broker/machine/consume/reset-offsets.ts', 'directed', [
+  ...mutantsOf('broker/machine/consume/offsets/reset-offsets.ts', 'directed', [
     [
       'unaccountably puts a group that is reset at the end of its queue',
       'places.set(queue, offset)',
       'places.set(queue, offset < 0 ? offset : queue.nextOffset)',
     ],
   ]),
-  ...mutantsOf('broker/consume/read-claimed.ts', 'directed', [
+  ...mutantsOf('broker/consume/receive/read-claimed.ts', 'directed', [
     [
       'drops a claimed message as filtered although its tag matches',
       ': filter.matches(stored)',
@@ -33,7 +33,7 @@ export const DIRECTED_MUTANTS: readonly Mutant[] = [
       '    if (message !== command.messages[0]) append(state, to, message, position)',
     ],
   ]),
-  ...mutantsOf('broker/machine/consume/redrive.ts', 'directed', [
+  ...mutantsOf('broker/machine/consume/dead-letters/redrive.ts', 'directed', [
     [
       'unaccountably deletes a dead letter instead of redriving it',
       '  retry.takeQueue().append(',
@@ -47,7 +47,7 @@ export const DIRECTED_MUTANTS: readonly Mutant[] = [
       'if (queue < 0) forgetPullOffset(state, group, queue)',
     ],
   ]),
-  ...mutantsOf('broker/consume/group-start.ts', 'directed', [
+  ...mutantsOf('broker/consume/offsets/group-start.ts', 'directed', [
     [
       'silently skips what a purged queue got between the creation of a group and its first receive',
       'policy.time : readFrom',

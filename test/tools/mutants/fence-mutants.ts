@@ -54,7 +54,7 @@ export const FENCE_MUTANTS: readonly Mutant[] = [
       'reader === undefined',
     ],
   ]),
-  ...mutantsOf('broker/consume/offset-operations.ts', null, [
+  ...mutantsOf('broker/consume/offsets/offset-operations.ts', null, [
     [
       'serves a gRPC pull at a stale offset',
       'fence?.admits(request.offset) === false',

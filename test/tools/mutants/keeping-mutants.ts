@@ -12,14 +12,14 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/machine/subscription/start.ts', 'keeping', [
     ['lets a first read override a declared start', 'rewound.length === 0', 'rewound.length >= 0'],
   ]),
-  ...mutantsOf('broker/retention/releaser.ts', 'keeping', [
+  ...mutantsOf('broker/retention/keeping/releaser.ts', 'keeping', [
     [
       'releases messages without the subscriptions of another broker group',
       'heldBack.has(topic.id)',
       'heldBack.has(-topic.id)',
     ],
   ]),
-  ...mutantsOf('broker/retention/unowned-search.ts', 'keeping', [
+  ...mutantsOf('broker/retention/keeping/unowned-search.ts', 'keeping', [
     [
       'keeps the waiting messages that a reader has consumed',
       'range.start < range.end',

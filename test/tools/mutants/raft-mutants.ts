@@ -79,7 +79,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('admin/member-changes.ts', null, [
     ['never abandons a site switch', 'mayAbandon: true', 'mayAbandon: false'],
   ]),
-  ...mutantsOf('health/status/interrupted-switch.ts', null, [
+  ...mutantsOf('health/status/verdict/interrupted-switch.ts', null, [
     [
       'advises the target of an abandoned switch to fail over',
       'formerIds.length - stalled.length < needed',

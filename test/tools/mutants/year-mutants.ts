@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.ts'
 export const YEAR_MUTANTS: readonly Mutant[] = [
   reverted(
     'destroys a held backlog in a reset to the earliest message',
-    'broker/machine/consume/reset-offsets.ts',
+    'broker/machine/consume/offsets/reset-offsets.ts',
     'const keepsHeld = !LEGACY_CLAIMS[state.level]?.resetDropsHeld',
     'const keepsHeld = LEGACY_CLAIMS[state.level]?.resetDropsHeld === true',
   ),
@@ -28,19 +28,19 @@ export const YEAR_MUTANTS: readonly Mutant[] = [
   ),
   reverted(
     'lets a late reader make consumed history kept again',
-    'broker/retention/releaser.ts',
+    'broker/retention/keeping/releaser.ts',
     'if (moving.length > 0)',
     'if (moving.length < 0)',
   ),
   reverted(
     'lets a lower retention time stop the senders of other topics',
-    'broker/retention/quota-account.ts',
+    'broker/retention/keeping/quota-account.ts',
     'return overrunsOf(holdings, quota)',
     'return overrunsOf(holdings.slice(0, 0), quota)',
   ),
   reverted(
     'hides the topic of an overrun from the status',
-    'health/status/status-verdict.ts',
+    'health/status/verdict/status-verdict.ts',
     '...quotaFindings(leader),',
     '...quotaFindings(leader).slice(0, 0),',
   ),
@@ -52,7 +52,7 @@ export const YEAR_MUTANTS: readonly Mutant[] = [
   ),
   reverted(
     'lets a kept backlog defeat the size limit',
-    'broker/retention/size-limit.ts',
+    'broker/retention/space/size-limit.ts',
     'const LIVE_SLACK_SHARE = 1 / 8',
     'const LIVE_SLACK_SHARE = 1',
   ),

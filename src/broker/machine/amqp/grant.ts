@@ -4,7 +4,7 @@ import { CLAIMS_PER_CONNECTION_MAX, TAKE_COUNT_MAX } from '../../../base/amqp/am
 import { type QueueOffset, queueOffset } from '../../../base/brand.ts'
 import { isInGap } from '../../../base/gaps.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../base/limits.ts'
-import { addClaim, endClaim, hold, releaseClaim } from '../consume/claim-ownership.ts'
+import { addClaim, endClaim, hold, releaseClaim } from '../consume/claims/claim-ownership.ts'
 import { type Claim, type ClaimBatch, type Consumer, HELD_INDEFINITELY } from '../consume/consumer.ts'
 import type { MachineState } from '../state.ts'
 import type { Connection, Link, Temporary } from './amqp-rows.ts'

@@ -3,7 +3,7 @@
  * u64 id of the connection, and whose client hash is that id. So the claim rows record their connection.
  */
 import { uint64At, utf8, Writer } from '../../../base/bytes.ts'
-import { openBatch } from '../consume/claim-ownership.ts'
+import { openBatch } from '../consume/claims/claim-ownership.ts'
 import { type Claim, type ClaimBatch, hasDeadline } from '../consume/consumer.ts'
 import { keyText, type MachineState } from '../state.ts'
 import type { Connection } from './amqp-rows.ts'

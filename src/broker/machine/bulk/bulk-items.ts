@@ -17,19 +17,19 @@ import type { Group } from '../catalog/groups.ts'
 import { endLitePosition, endLiteTopic, endSubscription, liteTopicsOfGroup } from '../lite/lite-cursors.ts'
 import { forgetDeletedTopic, forgetTopic, removeTopic } from '../catalog/topic-lifecycle.ts'
 import { removeMovedRow } from '../retention/move-up.ts'
-import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
-import { pendingTargets } from '../consume/reset-offsets.ts'
+import { forgetPullOffset } from '../consume/offsets/pull-offset-commands.ts'
+import { pendingTargets } from '../consume/offsets/reset-offsets.ts'
 import {
   isRestarted,
   removableCount,
   removeParked,
   restartClaim,
   type Targets,
-} from '../consume/restart-positions.ts'
+} from '../consume/offsets/restart-positions.ts'
 import { keyText, type MachineState } from '../state.ts'
 import { isRetryTopic, MESSAGE_TYPE_LITE, type Topic } from '../catalog/topics.ts'
 import type { TransactionNumber } from '../transaction/transaction-commands.ts'
-import { lanesOf } from '../consume/held-messages.ts'
+import { lanesOf } from '../consume/claims/held-messages.ts'
 
 /** Parked messages that one item removes. */
 const PARKED_PER_ITEM_MAX = 4_096

@@ -28,7 +28,7 @@ import { removeSubscription } from '../subscription/lifecycle.ts'
 import { markAutomatic, unmarkAutomatic } from './automatic-groups.ts'
 import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
 import { Group } from './groups.ts'
-import { endConsumer } from '../consume/claim-ownership.ts'
+import { endConsumer } from '../consume/claims/claim-ownership.ts'
 import {
   COUNTER_LIMITS_LEVEL,
   JMS_GROUP_NOT_LITE_LEVEL,
@@ -39,8 +39,8 @@ import { endLitePositions } from '../lite/lite-cursors.ts'
 import { wildcardBindingFault } from '../lite/wildcards.ts'
 import { growthRefusal } from './topic-changes.ts'
 import { addTopic, removeTopic } from './topic-lifecycle.ts'
-import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
-import { endRetryTopics, endRetryTopicsOf } from '../consume/retry-topics.ts'
+import { forgetPullOffset } from '../consume/offsets/pull-offset-commands.ts'
+import { endRetryTopics, endRetryTopicsOf } from '../consume/dead-letters/retry-topics.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
 import {
   DEAD_LETTER_PREFIX,

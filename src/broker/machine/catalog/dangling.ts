@@ -3,7 +3,7 @@
  * From `DANGLING_ROWS_LEVEL` on they are removed at the end of the entry that deleted something, and of the entry that
  * activated the level. The result does not depend on the order of maps, so restarted members agree with the others.
  */
-import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
+import { forgetPullOffset } from '../consume/offsets/pull-offset-commands.ts'
 import { DANGLING_ROWS_LEVEL } from '../levels.ts'
 import { ALL_GROUPS, pruneLosses } from '../retention/losses.ts'
 import type { MachineState } from '../state.ts'

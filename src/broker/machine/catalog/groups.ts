@@ -20,7 +20,7 @@ import {
   writeOrder,
 } from './group-policy.ts'
 import { LaneSet } from '../fifo/lane.ts'
-import type { PullOffset } from '../consume/pull-offset.ts'
+import type { PullOffset } from '../consume/offsets/pull-offset.ts'
 import { RecentRate } from './recent-rate.ts'
 import { Row } from '../rows/rows.ts'
 import {

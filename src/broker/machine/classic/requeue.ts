@@ -12,9 +12,9 @@ import {
   type Topic,
 } from '../catalog/topics.ts'
 import type { Reply } from '../commands.ts'
-import { endClaim } from '../consume/claim-ownership.ts'
-import { storePullOffset } from '../consume/pull-offset-commands.ts'
-import { retryTopic } from '../consume/retry-topics.ts'
+import { endClaim } from '../consume/claims/claim-ownership.ts'
+import { storePullOffset } from '../consume/offsets/pull-offset-commands.ts'
+import { retryTopic } from '../consume/dead-letters/retry-topics.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { type MachineState, refused } from '../state.ts'
 import { REQUEUE_HEAD_BYTES } from './classic-codec.ts'

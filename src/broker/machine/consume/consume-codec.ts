@@ -4,7 +4,7 @@ import { FLAG, type Layout, list32, readItems } from '../../../base/encoding/lay
 import { CLIENT, MILLIS, OFFSET, QUEUE_PLACES, QUEUE_RANGES, REQUEST } from '../codec/fields.ts'
 import type { Ack, Claim, ClaimInOrder, ClaimPart, Delivery, MergedAck, NextMessage } from '../commands.ts'
 import type { Receipt } from '../primitives.ts'
-import { OFFSET_RANGES, RECEIPT_RANGES } from './range-codec.ts'
+import { OFFSET_RANGES, RECEIPT_RANGES } from './claims/range-codec.ts'
 
 export const RECEIPT: Layout<Receipt> = {
   write: (into, { groupId, queue, offset, attempt, deadline }) =>

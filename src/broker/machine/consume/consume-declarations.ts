@@ -44,11 +44,20 @@ import {
   traceResetOffsets,
   traceUpdateOffset,
 } from './consume-trace.ts'
-import { deadLetter, forwardDead } from './dead-letters.ts'
-import { ack, changeInvisible, claim, claimRepeat, expire, release, releaseClient, renew } from './pop.ts'
-import { updateOffset } from './pull-offset-commands.ts'
-import { redrive, redriveSelected } from './redrive.ts'
-import { resetOffsets } from './reset-offsets.ts'
+import { deadLetter, forwardDead } from './dead-letters/dead-letters.ts'
+import {
+  ack,
+  changeInvisible,
+  claim,
+  claimRepeat,
+  expire,
+  release,
+  releaseClient,
+  renew,
+} from './claims/pop.ts'
+import { updateOffset } from './offsets/pull-offset-commands.ts'
+import { redrive, redriveSelected } from './dead-letters/redrive.ts'
+import { resetOffsets } from './offsets/reset-offsets.ts'
 
 const NOTHING_CLAIMED: Reply = { type: 'claimed', messages: [] }
 

@@ -1,7 +1,7 @@
 /** Lane updates that do not change claims: parking, unparking and scheduling. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
-import { listExhausted } from '../consume/last-attempt-grace.ts'
+import { listExhausted } from '../consume/dead-letters/last-attempt-grace.ts'
 import { isLiteQueue } from '../lite/lite-queue-id.ts'
 import { type Lane, laneKeyOf, type LaneSet } from './lane.ts'
 import { LEGACY_FIFO } from './legacy.ts'

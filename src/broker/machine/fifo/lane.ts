@@ -6,7 +6,7 @@
  * Rule: a lane delivers nothing while a receiver holds one of its open messages.
  */
 import type { Millis } from '../../../base/brand.ts'
-import { ClaimHeap } from '../consume/claim-heap.ts'
+import { ClaimHeap } from '../consume/claims/claim-heap.ts'
 import type { GroupId, QueueNumber, TopicId } from '../commands.ts'
 import { type LanePlace, ParkedList } from './parked.ts'
 

@@ -26,10 +26,10 @@ import { addLitePosition, endLiteTopic, endSubscription } from './lite-cursors.t
 import { liteQueueId } from './lite-queue-id.ts'
 import { liteKeyOf, LiteSubscription, LiteTopic } from './lite-topics.ts'
 import { fitsWildcardPositions, wildcardsOf } from './wildcards.ts'
-import { resetPullOffset } from '../consume/reset-offsets.ts'
+import { resetPullOffset } from '../consume/offsets/reset-offsets.ts'
 import { DONE, keyText, type MachineState, refused } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
-import { restartPositions } from '../consume/restart-positions.ts'
+import { restartPositions } from '../consume/offsets/restart-positions.ts'
 
 const CHANGED: Reply = { type: 'changedMeanwhile' }
 const OLDEST: LiteStart = { from: 'min' }

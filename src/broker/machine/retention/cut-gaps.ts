@@ -15,7 +15,7 @@ import {
 } from '../../../base/gaps.ts'
 import { QUEUE_GAPS_MAX, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import { endMessages, firstUnread, setCursor } from '../consume/balance.ts'
-import { lanesOf } from '../consume/held-messages.ts'
+import { lanesOf } from '../consume/claims/held-messages.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import type { MachineState } from '../state.ts'

@@ -4,7 +4,7 @@ import { type Interval, presentCount, rangesOutside } from '../../../base/gaps.t
 import type { BulkCommand } from '../bulk/bulk-row.ts'
 import type { Group } from '../catalog/groups.ts'
 import { type Topic, isDeadLetterTopic, isRetryTopic } from '../catalog/topics.ts'
-import { heldSpans } from '../consume/held-messages.ts'
+import { heldSpans } from '../consume/claims/held-messages.ts'
 import { LEGACY_RETENTION } from './legacy.ts'
 import type { LiteTopic } from '../lite/lite-topics.ts'
 import type { TopicId } from '../primitives.ts'

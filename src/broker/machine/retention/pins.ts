@@ -1,7 +1,7 @@
 /**
  * The pins: data in the log that no queue lists, and that is retained whatever its age. The floor commands, the budgets,
  * `status` and the invariants read this table. The leader's part of a pin needs I/O, so it is in
- * broker/retention/pin-movers.ts, which does not compile without an entry for every pin.
+ * broker/retention/floor/pin-movers.ts, which does not compile without an entry for every pin.
  */
 import { ownerText } from '../../../base/access/fair-share.ts'
 import type { TopicId } from '../primitives.ts'

@@ -1,5 +1,5 @@
 /** Deletes messages at an operator's request. Unlike a trim, a purge keeps nothing for any group and counts no loss. */
-import { endClaim } from '../consume/claim-ownership.ts'
+import { endClaim } from '../consume/claims/claim-ownership.ts'
 import type { Consumer } from '../consume/consumer.ts'
 import type { Purge, PurgeTimers, Reply } from '../commands.ts'
 import { dropStranded } from '../fifo/stranded.ts'

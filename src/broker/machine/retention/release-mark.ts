@@ -22,7 +22,7 @@ import type { QueueView, TopicView } from '../view.ts'
 import { firstKept, type IsBarred, Keeping, type KeepingView, keepingViewOf } from './keeping.ts'
 import { owedIn } from './owed.ts'
 import type { BarredReader, ReleaseKept, TrimmedQueue } from './release-commands.ts'
-import { firstParkedFromMarks } from '../consume/held-messages.ts'
+import { firstParkedFromMarks } from '../consume/claims/held-messages.ts'
 import { narrowUnowned } from './unowned.ts'
 
 type Marks = Pick<QueueView, 'released' | 'keptFrom'>

@@ -5,7 +5,7 @@
  * The row records only the ranges that each reader has passed, because a bit for each message would add work to every
  * acknowledgement. The cost is that some consumed messages stay longer than necessary.
  *
- * `apply` cannot evaluate filters. The leader therefore finds the consumed messages (`broker/retention/unowned-search.ts`), and
+ * `apply` cannot evaluate filters. The leader therefore finds the consumed messages (`broker/retention/keeping/unowned-search.ts`), and
  * `releaseKept` removes them from either end of the range. The queue's marks move independently of the range.
  *
  * Unowned row, keyed by u32 queue number: u8 version, then `FIELDS`, with the readings in the order of their readers.

@@ -5,9 +5,9 @@ import type { MachineState } from '../state.ts'
 import { BALANCE_LEVEL } from '../levels.ts'
 import type { QueuePlace } from '../fifo/parked.ts'
 import type { ConsumerView, MessageState, PullOffsetView } from '../view.ts'
-import { heldOffsets } from '../consume/held-messages.ts'
+import { heldOffsets } from '../consume/claims/held-messages.ts'
 import { type Balance, balanceOf } from '../consume/balance.ts'
-import { previewRestart, type ResetEffect } from '../consume/restart-positions.ts'
+import { previewRestart, type ResetEffect } from '../consume/offsets/restart-positions.ts'
 import { TransactionReads } from './transaction-reads.ts'
 
 export abstract class ConsumerReads extends TransactionReads {

@@ -2,7 +2,7 @@
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { GroupId, QueueNumber, TopicId } from '../commands.ts'
 import type { Claim } from '../consume/consumer.ts'
-import { groupRoom } from '../consume/group-limits.ts'
+import { groupRoom } from '../consume/claims/group-limits.ts'
 import type { Lane } from '../fifo/lane.ts'
 import type { QueuePlace } from '../fifo/parked.ts'
 import { isWithheld } from '../fifo/waiting-attempts.ts'

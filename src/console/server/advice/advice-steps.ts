@@ -2,7 +2,7 @@
 import { shellWord } from '../../../base/text/shell-word.ts'
 import { FLAG, type Field, NUMBER, NUMBERS, TEXTS } from '../../../health/findings/declaration.ts'
 import { type Finding, type FindingCode, FINDINGS } from '../../../health/findings/finding.ts'
-import { adjustedAdvice } from '../../../health/status/status-advice.ts'
+import { adjustedAdvice } from '../../../health/status/verdict/status-advice.ts'
 import type {
   BrokerGroupStatus,
   ObservedMember,

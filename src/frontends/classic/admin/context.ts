@@ -2,7 +2,7 @@
 import type { Administration } from '../../../admin/administration.ts'
 import type { GroupClients } from '../../../cluster/fan-out/group-client.ts'
 import type { QueryAdmin } from '../../../admin/query-admin.ts'
-import type { MemberFacts } from '../../../health/status/describe-member.ts'
+import type { MemberFacts } from '../../../health/status/member/describe-member.ts'
 import type { AccessControl } from '../../../auth/access-control.ts'
 import { queueOffset } from '../../../base/brand.ts'
 import type { Clock } from '../../../base/ports.ts'

@@ -1,7 +1,7 @@
 /** `brokerIP1` and `listenPort` of `updateBrokerConfig`: the address that one member advertises behind a port mapping. */
 import { BrokerError } from '../../../base/errors.ts'
 import { isWildcard, joinEndpoint, splitEndpoint } from '../../../config/config.ts'
-import type { ClassicFacts } from '../../../health/status/describe-member.ts'
+import type { ClassicFacts } from '../../../health/status/member/describe-member.ts'
 import { altNameOf } from '../../../rpc/tls/authority.ts'
 
 const HOST = 'brokerIP1'

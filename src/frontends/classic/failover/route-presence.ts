@@ -1,5 +1,5 @@
 /** The addresses under which a member appears in the routes of classic clients. Pure. */
-import type { ClassicFacts } from '../../../health/status/describe-member.ts'
+import type { ClassicFacts } from '../../../health/status/member/describe-member.ts'
 import { failoverHost, joinEndpoint, type RemotingConfig, splitEndpoint } from '../../../config/config.ts'
 
 /** `boundPort` replaces an advertised port 0. `mapped` is the address from `updateBrokerConfig`. */

@@ -6,7 +6,7 @@
 import { isIP } from 'node:net'
 import type { AccessControl } from '../../../auth/access-control.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import type { MemberFacts } from '../../../health/status/describe-member.ts'
+import type { MemberFacts } from '../../../health/status/member/describe-member.ts'
 import type { TrustedNetworks } from '../../../rpc/trusted-networks.ts'
 import type { Command, Permissions } from '../api.ts'
 import { Caller } from './access.ts'

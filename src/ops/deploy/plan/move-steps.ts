@@ -1,6 +1,6 @@
 /** The attempts with which the steps of a move are repeated. Each returns the obstacle that is left, if any. */
 import { BrokerError } from '../../../base/errors.ts'
-import { awaitsRejoin } from '../../../health/status/cluster-findings.ts'
+import { awaitsRejoin } from '../../../health/status/cluster/cluster-findings.ts'
 import type { GroupVerdict } from '../../../health/status/status-facts.ts'
 import { withAdvice } from '../../clients/status-wait.ts'
 import type { DeployedCluster } from '../deployed-cluster.ts'

@@ -3,7 +3,7 @@
  * Rule: the record lists the moves until the last step has run, because a group without a leader cannot show its log. Pure.
  */
 import { broken } from '../../../base/assert.ts'
-import { majorityOf } from '../../../health/status/status-quorum.ts'
+import { majorityOf } from '../../../health/status/verdict/status-quorum.ts'
 import {
   brokerUnitOf,
   endpointOf,

@@ -1,7 +1,7 @@
 /** Decides whether a group keeps serving while one of its voters restarts. Pure. */
 import { committedBy, LAG_ENTRIES_MAX, lagOf, type MemberFacts } from '../../../health/status/status-facts.ts'
-import { canElect, majorityOf, quorumOf } from '../../../health/status/status-quorum.ts'
-import { digestFault } from '../../../health/status/status-verdict.ts'
+import { canElect, majorityOf, quorumOf } from '../../../health/status/verdict/status-quorum.ts'
+import { digestFault } from '../../../health/status/verdict/status-verdict.ts'
 import { isOnHosts } from '../absent-hosts.ts'
 
 /**

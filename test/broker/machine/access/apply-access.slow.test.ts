@@ -17,7 +17,7 @@ import type {
 import type { Command } from '../../../../src/broker/machine/commands.ts'
 import { encodeCommand, encodeEntry, freesSpace } from '../../../../src/broker/machine/index.ts'
 import { TABLE_USER } from '../../../../src/broker/machine/rows/tables.ts'
-import { requestKey } from '../../../support/sim-broker.ts'
+import { requestKey } from '../../../support/simulated/sim-broker.ts'
 import { Harness, loadAny } from '../support/harness.ts'
 
 const DONE = { type: 'done' }

@@ -8,7 +8,14 @@ import type { SendRequest } from '../../../../src/broker/leader-port.ts'
 import { ForwardAdmin } from '../../../../src/broker/forward/forward-admin.ts'
 import { RequestCode } from '../../../../src/frontends/classic/codes.ts'
 import { ConsumerHarness, FakeConnection } from '../../../frontends/classic/consumer/harness.ts'
-import { delayed, half, message, requestKey, SimBroker, typed } from '../../../support/sim-broker.ts'
+import {
+  delayed,
+  half,
+  message,
+  requestKey,
+  SimBroker,
+  typed,
+} from '../../../support/simulated/sim-broker.ts'
 import { OrderScene } from '../../support/order-scene.ts'
 
 const { NORMAL, FIFO, DELAY, TRANSACTION, PRIORITY, LITE, MIXED } = TOPIC_TYPES

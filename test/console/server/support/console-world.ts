@@ -17,7 +17,7 @@ import type { CallContext, Method } from '../../../../src/rpc/service.ts'
 import type { ServerTls } from '../../../../src/rpc/transport/port-gate.ts'
 import { unaryMethod } from '../../../../src/rpc/typed-service.ts'
 import { World } from '../../../auth/support/world.ts'
-import { QuietLogger } from '../../../support/manual-clock.ts'
+import { QuietLogger } from '../../../support/simulated/manual-clock.ts'
 
 export const SCRIPT = 'console.log("a script")\n'.repeat(100)
 

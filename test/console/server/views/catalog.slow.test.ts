@@ -17,9 +17,9 @@ import { sendView } from '../../../../src/console/server/views/catalog/send.ts'
 import { MessageType } from '../../../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../../../src/rpc/protos.ts'
 import { GrpcFailure } from '../../../../src/rpc/service.ts'
-import { type SimAdmin, simAdmin } from '../../../support/sim-admin.ts'
-import { SimBroker } from '../../../support/sim-broker.ts'
-import { SimFacade } from '../../../support/sim-facade.ts'
+import { type SimAdmin, simAdmin } from '../../../support/simulated/sim-admin.ts'
+import { SimBroker } from '../../../support/simulated/sim-broker.ts'
+import { SimFacade } from '../../../support/simulated/sim-facade.ts'
 
 let sim: SimBroker
 let facade: SimFacade

@@ -16,9 +16,9 @@ import { messageTailView, type TailPage } from '../../../../src/console/server/v
 import { cutSendRequest } from '../../../../src/messaging/send/cut-message.ts'
 import { callsOf, codecOf } from '../../../../src/rpc/protos.ts'
 import { GrpcFailure } from '../../../../src/rpc/service.ts'
-import { type SimAdmin, simAdmin } from '../../../support/sim-admin.ts'
-import { message, requestKey, SimBroker } from '../../../support/sim-broker.ts'
-import { SimFacade } from '../../../support/sim-facade.ts'
+import { type SimAdmin, simAdmin } from '../../../support/simulated/sim-admin.ts'
+import { message, requestKey, SimBroker } from '../../../support/simulated/sim-broker.ts'
+import { SimFacade } from '../../../support/simulated/sim-facade.ts'
 
 const GZIP = 2
 let sim: SimBroker

@@ -4,8 +4,8 @@ import { Prng } from '../../../../src/base/prng.ts'
 import { META_PATH, MetaStore } from '../../../../src/dledger/log/files/meta-store.ts'
 import { SLOT_BYTES } from '../../../../src/dledger/log/files/slot-pair.ts'
 import type { HardState } from '../../../../src/raft/types.ts'
-import { QuietLogger } from '../../../support/manual-clock.ts'
-import { SimCrash, SimDisk, SimDiskError } from '../../../support/sim-disk.ts'
+import { QuietLogger } from '../../../support/simulated/manual-clock.ts'
+import { SimCrash, SimDisk, SimDiskError } from '../../../support/simulated/sim-disk.ts'
 
 const SAVES: readonly HardState[] = [
   state(1, 0),

@@ -3,10 +3,17 @@ import { logIndex, logPosition, term } from '../../../../src/base/brand.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import { LOG_FOLDER } from '../../../../src/dledger/log/files/segment.ts'
 import type { LogStore } from '../../../../src/dledger/log/log-store.ts'
-import { append, bodyOf, contentOf, openLog, SEGMENT, textOf } from '../../../support/log-harness.ts'
-import { openRepairing, type Serve, sourceOf } from '../../../support/log-peers.ts'
-import { ManualClock, settle } from '../../../support/manual-clock.ts'
-import { SimDisk } from '../../../support/sim-disk.ts'
+import {
+  append,
+  bodyOf,
+  contentOf,
+  openLog,
+  SEGMENT,
+  textOf,
+} from '../../../support/simulated/log-harness.ts'
+import { openRepairing, type Serve, sourceOf } from '../../../support/simulated/log-peers.ts'
+import { ManualClock, settle } from '../../../support/simulated/manual-clock.ts'
+import { SimDisk } from '../../../support/simulated/sim-disk.ts'
 
 let disk: SimDisk
 let content: string[]

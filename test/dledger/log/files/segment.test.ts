@@ -7,7 +7,7 @@ import {
   segmentStart,
   segmentStartOf,
 } from '../../../../src/dledger/log/files/segment.ts'
-import { SimCrash, SimDisk } from '../../../support/sim-disk.ts'
+import { SimCrash, SimDisk } from '../../../support/simulated/sim-disk.ts'
 
 const SHAPE = { segmentBytes: 100, recordBytesMax: 80, writeBytesMax: 1000 }
 

@@ -7,7 +7,7 @@ import {
   SLOT_BYTES,
   writeSlot,
 } from '../../../../src/dledger/log/files/slot-pair.ts'
-import { SimDisk } from '../../../support/sim-disk.ts'
+import { SimDisk } from '../../../support/simulated/sim-disk.ts'
 
 const MAGIC = 0x12345678
 const whole = fc.nat({ max: Number.MAX_SAFE_INTEGER })

@@ -4,8 +4,8 @@ import { Prng } from '../../../../src/base/prng.ts'
 import { FailStop } from '../../../../src/dledger/log/fail-stop.ts'
 import { SYNCED_MARK_PATH, SyncedMark } from '../../../../src/dledger/log/files/synced-mark.ts'
 import { SLOT_BYTES } from '../../../../src/dledger/log/files/slot-pair.ts'
-import { ManualClock, settle } from '../../../support/manual-clock.ts'
-import { SimCrash, SimDisk, SimDiskError } from '../../../support/sim-disk.ts'
+import { ManualClock, settle } from '../../../support/simulated/manual-clock.ts'
+import { SimCrash, SimDisk, SimDiskError } from '../../../support/simulated/sim-disk.ts'
 
 interface Bench {
   readonly disk: SimDisk

@@ -10,7 +10,7 @@ import { grants } from '../../../../src/auth/policy.ts'
 import type { Family } from '../../../../src/observe/prometheus.ts'
 import type { AmqpCalls, AmqpQueueList } from '../../../../src/rpc/generated/amqp-types.ts'
 import { entryOf } from '../../../auth/support/world.ts'
-import { SimEndpoint } from '../../../support/sim-amqp-endpoint.ts'
+import { SimEndpoint } from '../../../support/simulated/sim-amqp-endpoint.ts'
 
 const PAGE = { contains: '', limit: 0, cursor: '' }
 const CONNECTIONS = { ...PAGE, user: '', member: '' }

@@ -18,7 +18,7 @@ import { type Performative, UINT_MAX } from '../../../../src/frontends/amqp/code
 import { FRAME_BYTES_MAX } from '../../../../src/base/amqp/amqp-limits.ts'
 import { DESCRIPTOR } from '../../../../src/base/amqp/descriptors.ts'
 import { AmqpWriter } from '../../../../src/base/amqp/writer.ts'
-import { hex, performatives, saslBodies } from '../../../support/amqp-frames.ts'
+import { hex, performatives, saslBodies } from '../../../support/clients/amqp-frames.ts'
 
 function readerOf(...chunks: Uint8Array[]): FrameReader {
   const reader = new FrameReader()

@@ -11,9 +11,9 @@ import {
 } from '../../../../src/base/amqp/amqp-limits.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../../src/base/limits.ts'
 import { encodeCommand } from '../../../../src/broker/machine/index.ts'
-import { verdictOf, within } from '../../../support/amqp-client.ts'
+import { verdictOf, within } from '../../../support/clients/amqp-client.ts'
 import { recordDefects } from '../../../support/defects.ts'
-import { AMQP_ALLOW_ALL, admitting, SimEndpoint } from '../../../support/sim-amqp-endpoint.ts'
+import { AMQP_ALLOW_ALL, admitting, SimEndpoint } from '../../../support/simulated/sim-amqp-endpoint.ts'
 
 const SOLE = { containerId: 'app', desiredCapabilities: ['sole-connection-for-container'] }
 const DENIED: Fault = { condition: 'amqp:unauthorized-access', description: 'denied' }

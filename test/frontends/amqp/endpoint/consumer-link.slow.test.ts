@@ -6,8 +6,8 @@ import {
 } from '../../../../src/frontends/amqp/codec/performatives.ts'
 import { DESCRIPTOR } from '../../../../src/base/amqp/descriptors.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
-import { ACCEPTED, type AmqpClient, textMessage } from '../../../support/amqp-client.ts'
-import { marked, numbered, SimEndpoint } from '../../../support/sim-amqp-endpoint.ts'
+import { ACCEPTED, type AmqpClient, textMessage } from '../../../support/clients/amqp-client.ts'
+import { marked, numbered, SimEndpoint } from '../../../support/simulated/sim-amqp-endpoint.ts'
 
 const TOPIC: Source = { address: 't', capabilities: ['topic'] }
 const DURABLE: Source = { ...TOPIC, durable: 2, expiryPolicy: 'never', distributionMode: 'copy' }

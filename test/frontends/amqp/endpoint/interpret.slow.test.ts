@@ -4,8 +4,13 @@ import { DESCRIPTOR } from '../../../../src/base/amqp/descriptors.ts'
 import { topicOfAddress } from '../../../../src/base/amqp/names.ts'
 import { AmqpWriter } from '../../../../src/base/amqp/writer.ts'
 import { encodeCommand, TOPIC_TYPE_MIXED } from '../../../../src/broker/machine/index.ts'
-import { textMessage } from '../../../support/amqp-client.ts'
-import { admitting, AMQP_ALLOW_ALL, marked, SimEndpoint } from '../../../support/sim-amqp-endpoint.ts'
+import { textMessage } from '../../../support/clients/amqp-client.ts'
+import {
+  admitting,
+  AMQP_ALLOW_ALL,
+  marked,
+  SimEndpoint,
+} from '../../../support/simulated/sim-amqp-endpoint.ts'
 
 const topic = (address: string): Source => ({ address, capabilities: ['topic'] })
 const durable = (address: string): Source => ({ ...topic(address), durable: 2, expiryPolicy: 'never' })

@@ -2,9 +2,9 @@ import { expect, test, vi } from 'vitest'
 import { clientMemoryOf } from '../../../../src/core/holder/connection-memory.ts'
 import { ByteBudget, ClientBytes } from '../../../../src/rpc/limits/byte-budget.ts'
 import { INPUT_WAIT_MS_MAX } from '../../../../src/rpc/limits/input-wait.ts'
-import { ACCEPTED, verdictOf, within } from '../../../support/amqp-client.ts'
-import { QuietLogger } from '../../../support/manual-clock.ts'
-import { numbered, SimEndpoint } from '../../../support/sim-amqp-endpoint.ts'
+import { ACCEPTED, verdictOf, within } from '../../../support/clients/amqp-client.ts'
+import { QuietLogger } from '../../../support/simulated/manual-clock.ts'
+import { numbered, SimEndpoint } from '../../../support/simulated/sim-amqp-endpoint.ts'
 
 const KIB = 1024
 

@@ -5,8 +5,8 @@ import { clientMemoryOf } from '../../../../src/core/holder/connection-memory.ts
 import { Output } from '../../../../src/core/holder/output.ts'
 import { WorkQueue } from '../../../../src/core/holder/work-queue.ts'
 import { ByteBudget } from '../../../../src/rpc/limits/byte-budget.ts'
-import { ManualClock, QuietLogger } from '../../../support/manual-clock.ts'
-import { countingScheduler } from '../../../support/scheduler.ts'
+import { ManualClock, QuietLogger } from '../../../support/simulated/manual-clock.ts'
+import { countingScheduler } from '../../../support/simulated/scheduler.ts'
 
 const ignore = (): void => undefined
 

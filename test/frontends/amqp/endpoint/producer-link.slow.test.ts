@@ -1,8 +1,13 @@
 import { expect, test } from 'vitest'
 import { LINK_CREDIT } from '../../../../src/frontends/amqp/endpoint/inbound-link.ts'
-import { textMessage, verdictOf } from '../../../support/amqp-client.ts'
-import { ManualClock } from '../../../support/manual-clock.ts'
-import { AMQP_ALLOW_ALL, admitting, numbered, SimEndpoint } from '../../../support/sim-amqp-endpoint.ts'
+import { textMessage, verdictOf } from '../../../support/clients/amqp-client.ts'
+import { ManualClock } from '../../../support/simulated/manual-clock.ts'
+import {
+  AMQP_ALLOW_ALL,
+  admitting,
+  numbered,
+  SimEndpoint,
+} from '../../../support/simulated/sim-amqp-endpoint.ts'
 
 test('pipelined sends keep their order, and are answered in ranges while credit is renewed', async () => {
   const amqp = await SimEndpoint.start()

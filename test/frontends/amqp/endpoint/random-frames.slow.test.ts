@@ -5,10 +5,10 @@ import type { DeliveryState, Outcome, Source } from '../../../../src/frontends/a
 import { Prng } from '../../../../src/base/prng.ts'
 import { clientMemoryOf } from '../../../../src/core/holder/connection-memory.ts'
 import { ByteBudget } from '../../../../src/rpc/limits/byte-budget.ts'
-import { type AmqpClient, type ClientLink, within } from '../../../support/amqp-client.ts'
+import { type AmqpClient, type ClientLink, within } from '../../../support/clients/amqp-client.ts'
 import { recordDefects } from '../../../support/defects.ts'
-import { QuietLogger } from '../../../support/manual-clock.ts'
-import { numbered, SimEndpoint } from '../../../support/sim-amqp-endpoint.ts'
+import { QuietLogger } from '../../../support/simulated/manual-clock.ts'
+import { numbered, SimEndpoint } from '../../../support/simulated/sim-amqp-endpoint.ts'
 
 const SOURCES: readonly (Source | undefined)[] = [
   { address: 'kept' },

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ReadQueue } from '../../../../src/frontends/amqp/endpoint/read-queue.ts'
-import { settle } from '../../../support/manual-clock.ts'
+import { settle } from '../../../support/simulated/manual-clock.ts'
 
 test('the reads of a user run while those of another user hold every ordinary slot', async () => {
   const queue = new ReadQueue()

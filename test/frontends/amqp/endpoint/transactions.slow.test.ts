@@ -8,16 +8,16 @@ import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../../src/base/limits.ts'
 import { encodeCommand } from '../../../../src/broker/machine/index.ts'
 import { clientMemoryOf } from '../../../../src/core/holder/connection-memory.ts'
 import { ByteBudget } from '../../../../src/rpc/limits/byte-budget.ts'
-import { ACCEPTED, textMessage, verdictOf, within } from '../../../support/amqp-client.ts'
-import { QuietLogger } from '../../../support/manual-clock.ts'
+import { ACCEPTED, textMessage, verdictOf, within } from '../../../support/clients/amqp-client.ts'
+import { QuietLogger } from '../../../support/simulated/manual-clock.ts'
 import {
   AMQP_ALLOW_ALL,
   admitting,
   marked,
   numbered,
   SimEndpoint,
-} from '../../../support/sim-amqp-endpoint.ts'
-import { groupRequest, requestKey } from '../../../support/sim-broker.ts'
+} from '../../../support/simulated/sim-amqp-endpoint.ts'
+import { groupRequest, requestKey } from '../../../support/simulated/sim-broker.ts'
 
 const ROLLED_BACK = 'amqp:transaction:rollback'
 

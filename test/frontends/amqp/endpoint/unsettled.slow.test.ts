@@ -3,8 +3,8 @@ import rhea from 'rhea'
 import { expect, test } from 'vitest'
 import type { Outcome } from '../../../../src/frontends/amqp/codec/performatives.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../../src/base/limits.ts'
-import { ACCEPTED, textMessage, within } from '../../../support/amqp-client.ts'
-import { marked, SimEndpoint } from '../../../support/sim-amqp-endpoint.ts'
+import { ACCEPTED, textMessage, within } from '../../../support/clients/amqp-client.ts'
+import { marked, SimEndpoint } from '../../../support/simulated/sim-amqp-endpoint.ts'
 
 const JMS = { desiredCapabilities: ['sole-connection-for-container'] }
 const RELEASED: Outcome = { type: 'released' }

@@ -16,8 +16,8 @@ import { RequestCode } from '../../../../src/frontends/classic/codes.ts'
 import { bodyOf, commandOf } from '../../../../src/frontends/classic/codec/command.ts'
 import { decodeFastjson } from '../../../../src/frontends/classic/codec/fastjson.ts'
 import { mappingDetailOf } from '../../../../src/frontends/classic/static-topics/mapping-bodies.ts'
-import { SimBroker } from '../../../support/sim-broker.ts'
-import { testCalls } from '../../../support/test-calls.ts'
+import { SimBroker } from '../../../support/simulated/sim-broker.ts'
+import { testCalls } from '../../../support/simulated/test-calls.ts'
 import { World } from '../../../auth/support/world.ts'
 
 const users = new World()

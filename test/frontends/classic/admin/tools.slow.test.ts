@@ -15,9 +15,9 @@ import type { EntryCall, EntryHandler, Reply, Request } from '../../../../src/fr
 import { bodyOf, commandOf } from '../../../../src/frontends/classic/codec/command.ts'
 import { decodeFastjson } from '../../../../src/frontends/classic/codec/fastjson.ts'
 import { LiteWorld } from '../../../broker/support/lite-world.ts'
-import { delayed, message, requestKey, SimBroker } from '../../../support/sim-broker.ts'
+import { delayed, message, requestKey, SimBroker } from '../../../support/simulated/sim-broker.ts'
 import { storedFor } from '../../../support/stored.ts'
-import { testCalls } from '../../../support/test-calls.ts'
+import { testCalls } from '../../../support/simulated/test-calls.ts'
 import { World } from '../../../auth/support/world.ts'
 
 let sim: SimBroker

@@ -19,8 +19,8 @@ import { outcomeOf } from '../../../../src/frontends/classic/server/status.ts'
 import { ClassicClients } from '../../../../src/frontends/classic/session/classic-clients.ts'
 import { addressBytes } from '../../../../src/messaging/classic/message/address.ts'
 import type { TopicRoute } from '../../../../src/routing/groups/api.ts'
-import { type ClassicPair, classicPair } from '../../../support/classic-member.ts'
-import { requestKey, SimBroker, type SimBrokerOptions } from '../../../support/sim-broker.ts'
+import { type ClassicPair, classicPair } from '../../../support/simulated/classic-member.ts'
+import { requestKey, SimBroker, type SimBrokerOptions } from '../../../support/simulated/sim-broker.ts'
 import { AuditLog } from '../../../../src/auth/audit-log.ts'
 
 export class FakeConnection implements Connection {

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import { millis, queueOffset } from '../../../../src/base/brand.ts'
 import { MODE_IDLE_MS } from '../../../../src/broker/classic/consume-modes.ts'
-import { queueLag } from '../../../../src/broker/consume/group-lags.ts'
+import { queueLag } from '../../../../src/broker/consume/offsets/group-lags.ts'
 import { encodeCommand } from '../../../../src/broker/machine/index.ts'
 import { issueReceipt, redeemHandle } from '../../../../src/messaging/consume/handle.ts'
 import type { Command, Request } from '../../../../src/frontends/classic/api.ts'
 import { decodeFastjson, encodeFastjson } from '../../../../src/frontends/classic/codec/fastjson.ts'
 import { RequestCode } from '../../../../src/frontends/classic/codes.ts'
 import { poppedQueues, pulledQueues } from '../../../../src/frontends/classic/consumer/allocation.ts'
-import { groupRequest, requestKey, typed } from '../../../support/sim-broker.ts'
+import { groupRequest, requestKey, typed } from '../../../support/simulated/sim-broker.ts'
 import { ConsumerHarness, FakeConnection } from './harness.ts'
 
 const NAMES = { consumerGroup: 'g', topic: 't' }

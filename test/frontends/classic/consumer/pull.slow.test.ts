@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib'
 import { expect, test, vi } from 'vitest'
 import { broken } from '../../../../src/base/assert.ts'
-import { localCopy } from '../../../../src/broker/consume/cluster-start.ts'
+import { localCopy } from '../../../../src/broker/consume/offsets/cluster-start.ts'
 import { DEFERRAL_MS_MAX } from '../../../../src/dledger/replication/batch-pacer.ts'
 import { cutSendRequest } from '../../../../src/messaging/send/cut-message.ts'
 import type { Command, Request } from '../../../../src/frontends/classic/api.ts'
@@ -10,7 +10,7 @@ import { encodeFastjson } from '../../../../src/frontends/classic/codec/fastjson
 import { RequestCode } from '../../../../src/frontends/classic/codes.ts'
 import { codecOf } from '../../../../src/rpc/protos.ts'
 import { recordDefects } from '../../../support/defects.ts'
-import { groupRequest, message, requestKey } from '../../../support/sim-broker.ts'
+import { groupRequest, message, requestKey } from '../../../support/simulated/sim-broker.ts'
 import { ConsumerHarness, FakeConnection } from './harness.ts'
 
 const QUEUE = { consumerGroup: 'g', topic: 't', queueId: 0 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Command, Request } from '../../../../src/frontends/classic/api.ts'
 import { bodyOf } from '../../../../src/frontends/classic/codec/command.ts'
 import { RequestCode } from '../../../../src/frontends/classic/codes.ts'
-import { requestKey } from '../../../support/sim-broker.ts'
+import { requestKey } from '../../../support/simulated/sim-broker.ts'
 import { ConsumerHarness, FakeConnection } from './harness.ts'
 
 const QUEUE = { consumerGroup: 'g', topic: 't', queueId: 0 }

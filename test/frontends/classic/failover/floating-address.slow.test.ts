@@ -6,7 +6,7 @@ import {
   FloatingAddress,
   LEADERLESS_MS,
 } from '../../../../src/frontends/classic/failover/floating-address.ts'
-import { ManualClock, QuietLogger, settle } from '../../../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../../support/simulated/manual-clock.ts'
 
 const IDS = [1, 2, 3]
 const ADDRESS = '10.0.0.100/24'

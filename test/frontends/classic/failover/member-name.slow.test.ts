@@ -4,7 +4,7 @@ import { BrokerError } from '../../../../src/base/errors.ts'
 import type { Core } from '../../../../src/core/core.ts'
 import { DnsServer } from '../../../../src/frontends/classic/failover/dns-server.ts'
 import { MemberName } from '../../../../src/frontends/classic/failover/member-name.ts'
-import { ManualClock, QuietLogger } from '../../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../../support/simulated/manual-clock.ts'
 
 /** Member 1 of three. `peers` has what the others report by id: an address, `null` or `exited`. The rest are silent. */
 async function open(peers: Record<number, string | null>, { leader = 1, host = '127.0.0.1' } = {}) {

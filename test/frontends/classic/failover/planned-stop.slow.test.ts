@@ -5,7 +5,7 @@ import type { Handler } from '../../../../src/frontends/classic/api.ts'
 import { withAliasAnswers } from '../../../../src/frontends/classic/failover/alias.ts'
 import { drainClassicClients } from '../../../../src/frontends/classic/failover/planned-stop.ts'
 import { advertisedAddresses } from '../../../../src/frontends/classic/failover/route-presence.ts'
-import { steppedClock } from '../../../support/stepped-clock.ts'
+import { steppedClock } from '../../../support/simulated/stepped-clock.ts'
 
 const ignore = (): void => undefined
 const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => logger }

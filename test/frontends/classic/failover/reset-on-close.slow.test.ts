@@ -5,8 +5,8 @@ import { ByteBudget } from '../../../../src/rpc/limits/byte-budget.ts'
 import { encodeFrame } from '../../../../src/frontends/classic/codec/frame.ts'
 import { resetOnClose } from '../../../../src/frontends/classic/failover/reset-on-close.ts'
 import { RemotingConnection } from '../../../../src/frontends/classic/server/connection.ts'
-import { QuietLogger } from '../../../support/manual-clock.ts'
-import { steppedClock as clock } from '../../../support/stepped-clock.ts'
+import { QuietLogger } from '../../../support/simulated/manual-clock.ts'
+import { steppedClock as clock } from '../../../support/simulated/stepped-clock.ts'
 
 const logger = new QuietLogger()
 

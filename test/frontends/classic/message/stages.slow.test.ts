@@ -26,9 +26,9 @@ import {
 } from '../../../../src/frontends/classic/producer/transactions.ts'
 import { addressBytes, offsetMessageId } from '../../../../src/messaging/classic/message/address.ts'
 import { SENT_PROPERTIES_BYTES_MAX } from '../../../../src/messaging/classic/message/format.ts'
-import { type ClassicPair, classicPair } from '../../../support/classic-member.ts'
-import { requestKey, SimBroker } from '../../../support/sim-broker.ts'
-import { SimKv } from '../../../support/sim-kv.ts'
+import { type ClassicPair, classicPair } from '../../../support/simulated/classic-member.ts'
+import { requestKey, SimBroker } from '../../../support/simulated/sim-broker.ts'
+import { SimKv } from '../../../support/simulated/sim-kv.ts'
 import {
   batchBody,
   type DecodedRecord,

@@ -11,7 +11,7 @@ import { callBroker } from '../../../../src/frontends/classic/names/broker-call.
 import { RevocationList } from '../../../../src/rpc/tls/revocation-list.ts'
 import { keyHashOf, revokedKeysText } from '../../../../src/rpc/tls/revoked-keys.ts'
 import { temporaryDirectory } from '../../../ops/sites/two-sites.ts'
-import { ManualClock, QuietLogger } from '../../../support/manual-clock.ts'
+import { ManualClock, QuietLogger } from '../../../support/simulated/manual-clock.ts'
 import { createPki, memberOf } from '../../../support/test-pki.ts'
 
 test('a request is relayed to a member over TLS until its key is revoked', async () => {

@@ -11,7 +11,7 @@ import { ClassicRoutes } from '../../../../src/frontends/classic/names/classic-r
 import { nameFrontEnd } from '../../../../src/frontends/classic/names/name-front-end.ts'
 import { answerNameRequest } from '../../../../src/frontends/classic/names/name-requests.ts'
 import type { ClassicRegistration, RegisterRequest } from '../../../../src/rpc/generated/namesrv-types.ts'
-import { steppedClock } from '../../../support/stepped-clock.ts'
+import { steppedClock } from '../../../support/simulated/stepped-clock.ts'
 
 type Classic = Partial<ClassicRegistration>
 const ignore = (): void => undefined

@@ -3,7 +3,7 @@ import { CLASSIC_ISOLATION_OFF } from '../../../../src/base/attributes/settings.
 import { SERVED_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { SettingsOperations } from '../../../../src/broker/settings/settings-operations.ts'
 import { ClientNamespaces } from '../../../../src/frontends/classic/namespace/client-namespaces.ts'
-import { requestKey, SimBroker } from '../../../support/sim-broker.ts'
+import { requestKey, SimBroker } from '../../../support/simulated/sim-broker.ts'
 
 test('status names the clients whose namespace is ignored, until the operator isolates them', async () => {
   const sim = await SimBroker.start({ namespaces: { isolate: true, isolateClassic: false } })

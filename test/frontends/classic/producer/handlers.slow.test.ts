@@ -25,9 +25,9 @@ import type { Calls } from '../../../../src/routing/calls/calls.ts'
 import type { CreateTopicRequest } from '../../../../src/rpc/generated/admin-types.ts'
 import { World } from '../../../auth/support/world.ts'
 import { knownGroup } from '../../../broker/machine/support/cluster.ts'
-import { callerOf, type ClassicPair, classicPair } from '../../../support/classic-member.ts'
-import { SimBroker } from '../../../support/sim-broker.ts'
-import { leaderCalls } from '../../../support/test-calls.ts'
+import { callerOf, type ClassicPair, classicPair } from '../../../support/simulated/classic-member.ts'
+import { SimBroker } from '../../../support/simulated/sim-broker.ts'
+import { leaderCalls } from '../../../support/simulated/test-calls.ts'
 import {
   batchBody,
   decodeRecord,

@@ -14,7 +14,7 @@ import type { ProducerOptions } from '../../../../src/frontends/classic/producer
 import { Caller } from '../../../../src/frontends/classic/server/access.ts'
 import { World } from '../../../auth/support/world.ts'
 import { ConsumerHarness, FakeConnection } from '../consumer/harness.ts'
-import { testCalls } from '../../../support/test-calls.ts'
+import { testCalls } from '../../../support/simulated/test-calls.ts'
 
 /** The caller of a request that has been allowed with `needs`. */
 function allowed(entries: readonly string[], needs: readonly Permission[], world = new World()): Caller {

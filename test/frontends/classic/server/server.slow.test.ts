@@ -29,10 +29,10 @@ import { loadOrCreateCertificate } from '../../../../src/rpc/tls/certificate.ts'
 import { startRpcServer } from '../../../../src/rpc/transport/server.ts'
 import { sleepOn } from '../../../../src/store/sleep.ts'
 import { entryOf } from '../../../auth/support/world.ts'
-import { ClassicMember } from '../../../support/classic-member.ts'
+import { ClassicMember } from '../../../support/simulated/classic-member.ts'
 import { recordDefects } from '../../../support/defects.ts'
-import { steppedClock as clock } from '../../../support/stepped-clock.ts'
-import { testCalls } from '../../../support/test-calls.ts'
+import { steppedClock as clock } from '../../../support/simulated/stepped-clock.ts'
+import { testCalls } from '../../../support/simulated/test-calls.ts'
 
 const ignore = (): void => undefined
 const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => logger }

@@ -10,7 +10,7 @@ import { routeHandlers } from '../../../../src/frontends/classic/names/route-han
 import { producerHandlers } from '../../../../src/frontends/classic/producer/handlers.ts'
 import type { ProducerOptions } from '../../../../src/frontends/classic/producer/options.ts'
 import { type Answer, answerOf, hasFailureRow } from '../../../../src/frontends/classic/server/status.ts'
-import { testCalls } from '../../../support/test-calls.ts'
+import { testCalls } from '../../../support/simulated/test-calls.ts'
 import { ConsumerHarness } from '../consumer/harness.ts'
 
 const JAVA_4 = { language: 'JAVA', version: 409 }

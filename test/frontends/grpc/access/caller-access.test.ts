@@ -1,7 +1,7 @@
 /** Two users that present the same client id are two clients, and a revoked producer sees no transaction. */
 import { expect, test } from 'vitest'
 import { Code, LiteSubscriptionAction } from '../../../../src/rpc/generated/apache-enums.ts'
-import { groupRequest, half } from '../../../support/sim-broker.ts'
+import { groupRequest, half } from '../../../support/simulated/sim-broker.ts'
 import { AccessWorld, sendRequest } from '../support/access-world.ts'
 
 const group = { name: 'g' }

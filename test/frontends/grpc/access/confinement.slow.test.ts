@@ -9,8 +9,8 @@ import {
 import { encodeRecallHandle, parseRecallHandle } from '../../../../src/broker/message/recall-handle.ts'
 import { Code, TransactionResolution } from '../../../../src/rpc/generated/apache-enums.ts'
 import { AccessWorld, receiveRequest, sendRequest } from '../support/access-world.ts'
-import { QuietLogger } from '../../../support/manual-clock.ts'
-import { half } from '../../../support/sim-broker.ts'
+import { QuietLogger } from '../../../support/simulated/manual-clock.ts'
+import { half } from '../../../support/simulated/sim-broker.ts'
 
 const SUB = ['Sub Topic:a', 'Sub Group:g']
 const topic = { name: 'a' }

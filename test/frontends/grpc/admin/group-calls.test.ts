@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { describeAccumulation } from '../../../../src/frontends/grpc/admin/group-calls.ts'
-import { groupRequest, SimBroker } from '../../../support/sim-broker.ts'
+import { groupRequest, SimBroker } from '../../../support/simulated/sim-broker.ts'
 
 test('what waits behind a message that is not acked belongs to the backlog of its group', async () => {
   const sim = await SimBroker.start()

@@ -5,7 +5,7 @@ import {
 } from '../../../../src/frontends/grpc/admin/subscription-calls.ts'
 import { MESSAGE_TYPE_LITE } from '../../../../src/broker/machine/index.ts'
 import type { ConnectedClient } from '../../../../src/rpc/generated/clients-types.ts'
-import { groupRequest, SimBroker } from '../../../support/sim-broker.ts'
+import { groupRequest, SimBroker } from '../../../support/simulated/sim-broker.ts'
 
 const CLUSTERING = 1
 const LITE_SELECTIVE = 3

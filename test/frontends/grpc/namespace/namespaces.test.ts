@@ -8,7 +8,7 @@ import { qualify, unqualify } from '../../../../src/base/text/namespaced-names.t
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../../../src/rpc/protos.ts'
 import { type CallContext, GrpcCode } from '../../../../src/rpc/service.ts'
-import { grpcMember, methodOf } from '../../../support/grpc-member.ts'
+import { grpcMember, methodOf } from '../../../support/simulated/grpc-member.ts'
 import { world as facadeWorld, FakeCluster, callContext } from '../support/facade-world.ts'
 import { FakeStream } from '../support/fake-stream.ts'
 

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest'
 import { BrokerError, type ErrorCode } from '../../../../src/base/errors.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { SendMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'
-import { fixedLeadership, grpcMember } from '../../../support/grpc-member.ts'
-import { settle } from '../../../support/manual-clock.ts'
-import { testCalls } from '../../../support/test-calls.ts'
+import { fixedLeadership, grpcMember } from '../../../support/simulated/grpc-member.ts'
+import { settle } from '../../../support/simulated/manual-clock.ts'
+import { testCalls } from '../../../support/simulated/test-calls.ts'
 import { callContext, draftMessage, sendBytes, systemOf, v2, world } from '../support/facade-world.ts'
 
 const responses = v2<SendMessageResponse>('SendMessageResponse')

@@ -8,7 +8,7 @@ import type { Settings } from '../../../../src/rpc/generated/apache-definition.t
 import { Code, MessageType } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { TelemetryCommand } from '../../../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../../../src/rpc/draft.ts'
-import { ManualClock, settle } from '../../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../../support/simulated/manual-clock.ts'
 import { callContext, draftMessage, GROUP, sendBytes, systemOf, v2 } from '../support/facade-world.ts'
 import { FakeStream } from '../support/fake-stream.ts'
 

@@ -5,8 +5,8 @@ import { distinctClients, subscriptionWarnings } from '../../../../src/admin/cli
 import { WORKER_LINGER_MS } from '../../../../src/core/worker-table.ts'
 import { localClients } from '../../../../src/frontends/grpc/session/local-clients.ts'
 import { OWN_CLIENT_HEADER } from '../../../../src/rpc/own-client-headers.ts'
-import { grpcMember, methodOf } from '../../../support/grpc-member.ts'
-import { settle } from '../../../support/manual-clock.ts'
+import { grpcMember, methodOf } from '../../../support/simulated/grpc-member.ts'
+import { settle } from '../../../support/simulated/manual-clock.ts'
 import { callContext, v2, world } from '../support/facade-world.ts'
 import { receiveBytes, receivedAt } from '../support/receive-world.ts'
 

@@ -7,7 +7,7 @@ import type { TelemetryCommand } from '../../../../src/rpc/generated/apache-serv
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { Draft } from '../../../../src/rpc/draft.ts'
 import { GrpcCode } from '../../../../src/rpc/service.ts'
-import { ManualClock, settle } from '../../../support/manual-clock.ts'
+import { ManualClock, settle } from '../../../support/simulated/manual-clock.ts'
 import { FakeStream } from '../support/fake-stream.ts'
 import { callContext, GROUP, v2 } from '../support/facade-world.ts'
 

@@ -4,7 +4,7 @@ import { Reader } from '../../../../src/base/bytes.ts'
 import { FLAG } from '../../../../src/base/encoding/layout.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import { DELAY_MS_MAX } from '../../../../src/base/limits.ts'
-import type { ForwardRequest } from '../../../../src/broker/consume/dead-letter-operations.ts'
+import type { ForwardRequest } from '../../../../src/broker/consume/settle/dead-letter-operations.ts'
 import type {
   OffsetOperations,
   OffsetPolicy,
@@ -12,7 +12,7 @@ import type {
   PullResult,
   QueueName,
   UpdateOffsetRequest,
-} from '../../../../src/broker/consume/offset-operations.ts'
+} from '../../../../src/broker/consume/offsets/offset-operations.ts'
 import type {
   AckRequest,
   ChangeInvisibleRequest,
@@ -39,7 +39,7 @@ import type { Draft } from '../../../../src/rpc/draft.ts'
 import type { SendMessageRequest } from '../../../../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../../../../src/rpc/protos.ts'
 import type { CallContext } from '../../../../src/rpc/service.ts'
-import { ManualClock } from '../../../support/manual-clock.ts'
+import { ManualClock } from '../../../support/simulated/manual-clock.ts'
 
 /** The codec of an apache.rocketmq.v2 message that may be given and read in part. */
 export function v2<Message extends object>(name: string): ReturnType<typeof codecOf<Message>> {

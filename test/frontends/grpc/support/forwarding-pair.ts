@@ -9,8 +9,8 @@ import {
   grpcMember,
   fixedLeadership,
   methodOf,
-} from '../../../support/grpc-member.ts'
-import { testCalls } from '../../../support/test-calls.ts'
+} from '../../../support/simulated/grpc-member.ts'
+import { testCalls } from '../../../support/simulated/test-calls.ts'
 
 export interface PairOptions {
   readonly leader: GrpcMemberOptions

@@ -27,7 +27,7 @@ import type { LeaderOperation } from '../../../../src/messaging/leader-operation
 import { SEND } from '../../../../src/messaging/send/send.ts'
 import { statusOf } from '../../../../src/messaging/status.ts'
 import { isRetryable, isTransientRefusal } from '../../../../src/routing/retry.ts'
-import { grpcMember, methodOf } from '../../../support/grpc-member.ts'
+import { grpcMember, methodOf } from '../../../support/simulated/grpc-member.ts'
 import { type CallHead, callContext, FakeCluster, headFor } from './facade-world.ts'
 
 type AnyCodec = CallCodec<unknown, unknown, Uint8Array | Uint8Array[]>

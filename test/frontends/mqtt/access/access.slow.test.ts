@@ -10,9 +10,9 @@ import { ClientPermissions } from '../../../../src/frontends/mqtt/access/client-
 import { suspensionOf } from '../../../../src/frontends/mqtt/access/session-access.ts'
 import { REASON } from '../../../../src/frontends/mqtt/codec/packets.ts'
 import { World } from '../../../auth/support/world.ts'
-import { QuietLogger } from '../../../support/manual-clock.ts'
-import type { MqttClient } from '../../../support/mqtt-client.ts'
-import { type ClientOptions, persistent, SimMqtt } from '../../../support/sim-mqtt.ts'
+import { QuietLogger } from '../../../support/simulated/manual-clock.ts'
+import type { MqttClient } from '../../../support/clients/mqtt-client.ts'
+import { type ClientOptions, persistent, SimMqtt } from '../../../support/simulated/sim-mqtt.ts'
 
 type Settings = ReturnType<QuotasOptions['view']['settings']>
 

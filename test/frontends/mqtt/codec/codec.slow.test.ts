@@ -11,7 +11,7 @@ import {
 } from '../../../../src/frontends/mqtt/codec/encode.ts'
 import { FrameReader } from '../../../../src/frontends/mqtt/codec/frame-reader.ts'
 import { ProtocolFault, type Reason } from '../../../../src/frontends/mqtt/codec/packets.ts'
-import { chunking, connects, damage, requests } from '../../../support/mqtt-packets.ts'
+import { chunking, connects, damage, requests } from '../../../support/clients/mqtt-packets.ts'
 
 function decoded(chunks: readonly Uint8Array[], version: 4 | 5) {
   const frames = new FrameReader()

@@ -10,9 +10,9 @@ import { serveStore } from '../../../../src/frontends/mqtt/store-calls.ts'
 import { storeMessages } from '../../../../src/messaging/classic/message/store-message.ts'
 import { NEVER, World } from '../../../cluster/growth/world.ts'
 import { classicSend } from '../../classic/message/classic-messages.ts'
-import { type ConnectOptions, MqttClient } from '../../../support/mqtt-client.ts'
-import type { SimBrokerOptions } from '../../../support/sim-broker.ts'
-import { ALLOW_ALL } from '../../../support/sim-mqtt.ts'
+import { type ConnectOptions, MqttClient } from '../../../support/clients/mqtt-client.ts'
+import type { SimBrokerOptions } from '../../../support/simulated/sim-broker.ts'
+import { ALLOW_ALL } from '../../../support/simulated/sim-mqtt.ts'
 
 const STEP_MS = 20
 const WAIT_MS_MAX = 20_000

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { RELAYED_POSITION, serveRelay } from '../../../../src/frontends/mqtt/groups/relay-call.ts'
-import { SimBroker } from '../../../support/sim-broker.ts'
-import { testCalls } from '../../../support/test-calls.ts'
+import { SimBroker } from '../../../support/simulated/sim-broker.ts'
+import { testCalls } from '../../../support/simulated/test-calls.ts'
 
 test('a home group says that it has taken nothing', async () => {
   const sim = await SimBroker.start()

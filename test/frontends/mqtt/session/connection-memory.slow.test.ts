@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import { MESSAGE_BODY_BYTES_MAX, RAISED_BODY_BYTES_MAX } from '../../../../src/base/limits.ts'
 import { clientMemoryOf } from '../../../../src/core/holder/connection-memory.ts'
 import { ByteBudget } from '../../../../src/rpc/limits/byte-budget.ts'
-import { QuietLogger } from '../../../support/manual-clock.ts'
-import { SimMqtt } from '../../../support/sim-mqtt.ts'
+import { QuietLogger } from '../../../support/simulated/manual-clock.ts'
+import { SimMqtt } from '../../../support/simulated/sim-mqtt.ts'
 
 const KIB = 1024
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../../../src/base/prng.ts'
-import { QuietLogger, settle } from '../../../support/manual-clock.ts'
-import { SimBroker } from '../../../support/sim-broker.ts'
-import { ALLOW_ALL, persistent, SimMqtt } from '../../../support/sim-mqtt.ts'
+import { QuietLogger, settle } from '../../../support/simulated/manual-clock.ts'
+import { SimBroker } from '../../../support/simulated/sim-broker.ts'
+import { ALLOW_ALL, persistent, SimMqtt } from '../../../support/simulated/sim-mqtt.ts'
 
 const WILL = { topic: 'will', payload: 'gone', qos: 1 } as const
 

@@ -1,7 +1,7 @@
 /** Sessions with many subscriptions, or with overlapping ones. */
 import { expect, test } from 'vitest'
-import type { MqttClient } from '../../../support/mqtt-client.ts'
-import { persistent, SimMqtt } from '../../../support/sim-mqtt.ts'
+import type { MqttClient } from '../../../support/clients/mqtt-client.ts'
+import { persistent, SimMqtt } from '../../../support/simulated/sim-mqtt.ts'
 
 async function started() {
   const mqtt = await SimMqtt.start()

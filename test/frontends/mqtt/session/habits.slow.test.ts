@@ -3,7 +3,7 @@ import { generate } from 'mqtt-packet'
 import { expect, test } from 'vitest'
 import { decodePacket } from '../../../../src/frontends/mqtt/codec/decode.ts'
 import { ProtocolFault } from '../../../../src/frontends/mqtt/codec/packets.ts'
-import { ALLOW_ALL, persistent, SimMqtt } from '../../../support/sim-mqtt.ts'
+import { ALLOW_ALL, persistent, SimMqtt } from '../../../support/simulated/sim-mqtt.ts'
 
 const LEGACY = { protocolId: 'MQIsdp', protocolVersion: 3 } as const
 const STATE = '$SYS/broker/connection/edge/state'

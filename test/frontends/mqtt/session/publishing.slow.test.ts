@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { ALLOW_ALL, persistent, SimMqtt } from '../../../support/sim-mqtt.ts'
+import { ALLOW_ALL, persistent, SimMqtt } from '../../../support/simulated/sim-mqtt.ts'
 
 test.each([4, 5] as const)(
   'a message is delivered at the lower QoS, through two members (level %i)',

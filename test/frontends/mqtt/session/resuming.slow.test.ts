@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ALLOW_ALL, persistent, SimMqtt } from '../../../support/sim-mqtt.ts'
+import { ALLOW_ALL, persistent, SimMqtt } from '../../../support/simulated/sim-mqtt.ts'
 
 /** A subscriber on a member of its own that acknowledges nothing by itself. */
 async function subscribed(version: 4 | 5 = 5) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../../src/base/errors.ts'
-import { ALLOW_ALL, persistent, SimMqtt } from '../../../support/sim-mqtt.ts'
+import { ALLOW_ALL, persistent, SimMqtt } from '../../../support/simulated/sim-mqtt.ts'
 
 async function started() {
   const mqtt = await SimMqtt.start()

@@ -1,7 +1,7 @@
 /** The receives, acknowledgements and skips that clients have asked for. The log alone does not show whether a leader may end a message. */
 import { hash } from 'node:crypto'
 import type { MessageFilter } from '../../../../src/broker/filter/message-filter.ts'
-import { type Expression, expressionBehind, selects } from '../filter-model.ts'
+import { type Expression, expressionBehind, selects } from '../checks/filter-model.ts'
 import type { Copy, Debt, Step } from './step.ts'
 
 interface Claim {

@@ -1,7 +1,7 @@
 /** Checks that a late acknowledgement or change is accepted if, and only if, nobody has received the message since. */
 import { assert } from '../../../../src/base/assert.ts'
 import type { Receipt } from '../../../../src/broker/machine/commands.ts'
-import type { Cluster } from '../cluster.ts'
+import type { Cluster } from '../member/cluster.ts'
 import type { Step } from './step.ts'
 
 export class LateReceipts {

@@ -5,7 +5,7 @@ import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../../../../src/broker/mac
 import type { Command, Pointer } from '../../../../src/broker/machine/commands.ts'
 import { readStoredHeader } from '../../../../src/broker/machine/queue/stored-message.ts'
 import type { MachineView } from '../../../../src/broker/machine/machine-view.ts'
-import { keysIn } from '../messages.ts'
+import { keysIn } from '../clients/messages.ts'
 import { deletesTopic, isHidden, isPurged } from './rules.ts'
 import type { Copy, QueueAccount, Step } from './step.ts'
 

@@ -1,12 +1,12 @@
 /** The model of the commands: which messages each may take from a topic or from a consumer group, as the manual states it. */
 import { nextPresent } from '../../../../src/base/gaps.ts'
 import { isDeepStrictEqual } from 'node:util'
-import { expiresAtOf } from '../../../../src/broker/consume/time-to-live.ts'
+import { expiresAtOf } from '../../../../src/broker/consume/settle/time-to-live.ts'
 import type { Operation } from '../../../../src/broker/machine/amqp/operations.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
 import type { MachineView } from '../../../../src/broker/machine/machine-view.ts'
-import { selects } from '../filter-model.ts'
-import { keysIn } from '../messages.ts'
+import { selects } from '../checks/filter-model.ts'
+import { keysIn } from '../clients/messages.ts'
 import type { ClientRequests } from './client-requests.ts'
 import type { Copy, Debt, QueueAccount, Step } from './step.ts'
 

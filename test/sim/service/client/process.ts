@@ -3,7 +3,7 @@ import { InvariantError } from '../../../../src/base/assert.ts'
 import { millis } from '../../../../src/base/brand.ts'
 import type { Clock } from '../../../../src/base/ports.ts'
 import { sleepOn } from '../../../../src/store/sleep.ts'
-import type { Cluster } from '../cluster.ts'
+import type { Cluster } from '../member/cluster.ts'
 
 type Resource = 'timers' | 'channels' | 'requests' | 'calls'
 

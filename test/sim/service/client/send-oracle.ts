@@ -2,7 +2,7 @@
 import { assert, broken } from '../../../../src/base/assert.ts'
 import { DEDUPE_MS } from '../../../../src/base/limits.ts'
 import { DledgerError, type Outcome } from '../../../../src/client/api/dledger-error.ts'
-import type { Cluster } from '../cluster.ts'
+import type { Cluster } from '../member/cluster.ts'
 import type { LEDGER, Topic } from './plan.ts'
 
 export interface Send {

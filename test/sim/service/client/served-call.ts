@@ -2,7 +2,7 @@
 import { broken } from '../../../../src/base/assert.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import { type CallContext, GrpcCode, GrpcFailure, type Method } from '../../../../src/rpc/service.ts'
-import type { Service } from '../member.ts'
+import type { Service } from '../member/member.ts'
 
 export interface ArrivedCall extends Pick<CallContext, 'localAddress' | 'connection'> {
   readonly path: string

@@ -1,5 +1,5 @@
 /** Reads what the broker groups store, without the client. */
-import type { Cluster } from '../cluster.ts'
+import type { Cluster } from '../member/cluster.ts'
 import { pollOf } from '../keeping/consumers.ts'
 import { keyOf } from './delivery-oracle.ts'
 import { QUEUE_COUNT, TOPICS } from './plan.ts'

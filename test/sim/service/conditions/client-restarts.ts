@@ -4,10 +4,10 @@
  */
 import { Device } from '../../../../jepsen-like/clients/mqtt-device.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
-import { type ClientLink, textMessage, verdictOf } from '../../../support/amqp-client.ts'
-import { type AmqpConnection, type AmqpContext, withConnection } from '../amqp-connection.ts'
-import type { Cluster } from '../cluster.ts'
-import { keysIn, type Protocol, sendTo } from '../messages.ts'
+import { type ClientLink, textMessage, verdictOf } from '../../../support/clients/amqp-client.ts'
+import { type AmqpConnection, type AmqpContext, withConnection } from '../clients/amqp-connection.ts'
+import type { Cluster } from '../member/cluster.ts'
+import { keysIn, type Protocol, sendTo } from '../clients/messages.ts'
 import type { Condition } from './condition.ts'
 import { plainMessage, produce } from './new-messages.ts'
 

@@ -1,6 +1,6 @@
 /** Creates the conditions of a seed. They size the members, so no member may have started yet. */
 import { Prng } from '../../../../src/base/prng.ts'
-import type { Cluster } from '../cluster.ts'
+import type { Cluster } from '../member/cluster.ts'
 import { CONDITION_NAMES } from '../settings.ts'
 import { ChangingPolicies } from './changing-policies.ts'
 import { ClientRestarts } from './client-restarts.ts'

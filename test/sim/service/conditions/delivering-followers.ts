@@ -5,9 +5,9 @@ import type { Prng } from '../../../../src/base/prng.ts'
 import { RequestCode } from '../../../../src/frontends/classic/codes.ts'
 import type { Message } from '../../../../src/rpc/generated/apache-definition.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
-import type { Cluster } from '../cluster.ts'
-import { bodyOfSize, GrpcClient, INVISIBLE_MS } from '../grpc-client.ts'
-import type { ServiceMember } from '../member.ts'
+import type { Cluster } from '../member/cluster.ts'
+import { bodyOfSize, GrpcClient, INVISIBLE_MS } from '../clients/grpc-client.ts'
+import type { ServiceMember } from '../member/member.ts'
 import type { Condition } from './condition.ts'
 
 export const READERS = ['receive', 'pull', 'classic pull', 'pop'] as const

@@ -2,12 +2,12 @@
 import { assert } from '../../../../src/base/assert.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
 import { MESSAGE_TYPE_LITE } from '../../../../src/broker/machine/catalog/topics.ts'
-import { AmqpExplorer } from '../amqp-explorer.ts'
-import { classicMember } from '../classic-session.ts'
-import type { Cluster } from '../cluster.ts'
-import { Explorer } from '../explorer.ts'
-import type { ServiceMember } from '../member.ts'
-import { MqttExplorer } from '../mqtt-explorer.ts'
+import { AmqpExplorer } from '../clients/amqp-explorer.ts'
+import { classicMember } from '../clients/classic-session.ts'
+import type { Cluster } from '../member/cluster.ts'
+import { Explorer } from '../clients/explorer.ts'
+import type { ServiceMember } from '../member/member.ts'
+import { MqttExplorer } from '../clients/mqtt-explorer.ts'
 import type { Condition } from './condition.ts'
 
 const EXPLORE_MS = 60_000

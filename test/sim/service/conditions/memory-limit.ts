@@ -2,8 +2,8 @@
 import { MEMORY_LIMIT_BYTES_MIN } from '../../../../src/base/limits.ts'
 import { planMemory } from '../../../../src/base/memory/memory-plan.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
-import type { Cluster } from '../cluster.ts'
-import type { ServiceMember } from '../member.ts'
+import type { Cluster } from '../member/cluster.ts'
+import type { ServiceMember } from '../member/member.ts'
 import type { Condition } from './condition.ts'
 
 const TOPIC = 'ballast'

@@ -1,7 +1,7 @@
 /** Sends the messages of the conditions that have their own clients. */
 import { MESSAGE_TYPE_NORMAL } from '../../../../src/broker/machine/catalog/topics.ts'
-import type { Cluster } from '../cluster.ts'
-import { type NewMessage, sendTo } from '../messages.ts'
+import type { Cluster } from '../member/cluster.ts'
+import { type NewMessage, sendTo } from '../clients/messages.ts'
 
 export function plainMessage(key: string): NewMessage {
   return { key, id: key, messageType: MESSAGE_TYPE_NORMAL, bodyBytes: 10, value: 0, lane: '', text: 'plain' }

@@ -2,8 +2,8 @@
 import { assert } from '../../../../src/base/assert.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
 import { MESSAGE_TYPE_DELAY } from '../../../../src/broker/machine/catalog/topics.ts'
-import type { Cluster } from '../cluster.ts'
-import type { ServiceMember } from '../member.ts'
+import type { Cluster } from '../member/cluster.ts'
+import type { ServiceMember } from '../member/member.ts'
 import { DISK_RESERVE_BYTES, HOUR_MS, LOG_SHAPE } from '../settings.ts'
 import type { Condition } from './condition.ts'
 

@@ -5,7 +5,7 @@
 import { assert, unreachable } from '../../../../src/base/assert.ts'
 import type { Diagnosis } from '../../../../src/health/diagnosis/explain-backlog.ts'
 import type { Cause } from '../../../../src/health/diagnosis/finding.ts'
-import type { Cluster } from '../cluster.ts'
+import type { Cluster } from '../member/cluster.ts'
 import { isMqtt, type Subject } from './diagnosis-plan.ts'
 
 const NEVER = Number.POSITIVE_INFINITY

@@ -1,7 +1,7 @@
 /** A seed in which the readers of topics that keep unconsumed messages come late, filter, stay away and are deleted. */
 import { Prng } from '../../../../src/base/prng.ts'
 import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
-import type { Cluster } from '../cluster.ts'
+import type { Cluster } from '../member/cluster.ts'
 import { QUEUE_COUNT, type Reader } from './consumers.ts'
 import type { KeepingOracle } from './oracle.ts'
 import type { KeepingFeature, KeepingPlan } from './plan.ts'

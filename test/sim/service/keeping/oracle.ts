@@ -6,7 +6,7 @@
  * 3. A later message that matches no subscription may go.
  */
 import { assert, broken } from '../../../../src/base/assert.ts'
-import { halfOf } from '../messages.ts'
+import { halfOf } from '../clients/messages.ts'
 
 export type Filter = '*' | 'even' | 'odd'
 

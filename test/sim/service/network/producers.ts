@@ -1,8 +1,8 @@
 /** Producers that send through chosen members at a fixed rate, whether or not their earlier sends were answered. */
 import { assert } from '../../../../src/base/assert.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
-import type { Cluster } from '../cluster.ts'
-import { GrpcClient } from '../grpc-client.ts'
+import type { Cluster } from '../member/cluster.ts'
+import { GrpcClient } from '../clients/grpc-client.ts'
 import type { Host } from '../sites/host.ts'
 
 export const TOPIC = 'orders'

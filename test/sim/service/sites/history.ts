@@ -3,7 +3,7 @@ import { assert } from '../../../../src/base/assert.ts'
 import { isDeleted } from '../../../../src/base/gaps.ts'
 import type { QueueNumber } from '../../../../src/broker/machine/commands.ts'
 import type { BrokerMachine } from '../../../../src/broker/machine/index.ts'
-import { keyOf, keysIn } from '../messages.ts'
+import { keyOf, keysIn } from '../clients/messages.ts'
 import { isChecked } from './topics.ts'
 
 interface Appended {

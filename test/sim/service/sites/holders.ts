@@ -7,10 +7,10 @@ import { MqttHolder } from '../../../../src/frontends/mqtt/session/holder.ts'
 import { storeAt as mqttStoreAt } from '../../../../src/frontends/mqtt/store-calls.ts'
 import { broken } from '../../../../src/base/assert.ts'
 import { standbyNotice } from '../../../../src/routing/standby-clients.ts'
-import { admitting } from '../../../support/sim-amqp-endpoint.ts'
-import { ALLOW_ALL } from '../../../support/sim-mqtt.ts'
-import type { Cluster } from '../cluster.ts'
-import { HolderNetwork, type HolderParts } from '../holder-network.ts'
+import { admitting } from '../../../support/simulated/sim-amqp-endpoint.ts'
+import { ALLOW_ALL } from '../../../support/simulated/sim-mqtt.ts'
+import type { Cluster } from '../member/cluster.ts'
+import { HolderNetwork, type HolderParts } from '../member/holder-network.ts'
 
 export interface SiteHolders {
   readonly mqtt: HolderNetwork

@@ -1,7 +1,7 @@
 /** A seed with two sites: switches, failovers and returns under load, each followed by a count of all messages. */
 import { Prng } from '../../../../src/base/prng.ts'
-import { auditMember } from '../audit.ts'
-import type { Cluster } from '../cluster.ts'
+import { auditMember } from '../checks/audit.ts'
+import type { Cluster } from '../member/cluster.ts'
 import { CatalogChanges } from './catalog-changes.ts'
 import { Consumers } from './consumers.ts'
 import { found } from './founding.ts'

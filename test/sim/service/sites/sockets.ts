@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events'
 import type { Prng } from '../../../../src/base/prng.ts'
 import type { Sockets } from '../../../../src/dledger/peers/api.ts'
 import type { Scheduler } from '../../shared/scheduler.ts'
-import { stub } from '../status.ts'
+import { stub } from '../checks/status.ts'
 
 const RETRANSMIT_US = 200_000
 const NO_BYTES = Buffer.alloc(0)

@@ -7,7 +7,7 @@ import {
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_NORMAL,
 } from '../../../../src/broker/machine/catalog/topics.ts'
-import { classicMember } from '../classic-session.ts'
+import { classicMember } from '../clients/classic-session.ts'
 import { plainMessage } from '../conditions/new-messages.ts'
 import {
   inAllQueues,
@@ -21,7 +21,7 @@ import {
   VISITS,
 } from '../keeping/consumers.ts'
 import type { Filter } from '../keeping/oracle.ts'
-import { keyOf, type NewSend, sendTo } from '../messages.ts'
+import { keyOf, type NewSend, sendTo } from '../clients/messages.ts'
 import type { Group } from '../year/group.ts'
 import { type Brokers, nameOf } from './brokers.ts'
 import type { TopicKind, TopicOracle } from './oracle.ts'

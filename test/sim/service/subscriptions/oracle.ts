@@ -1,7 +1,7 @@
 /** What the subscriptions of a topic are promised, given what clients and the operator did. Nothing here reads a broker's state. */
 import { assert, broken } from '../../../../src/base/assert.ts'
 import type { Filter } from '../keeping/oracle.ts'
-import { halfOf } from '../messages.ts'
+import { halfOf } from '../clients/messages.ts'
 
 /** The message of each failure starts with one of these. */
 export const ORACLES = {

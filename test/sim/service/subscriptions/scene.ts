@@ -6,7 +6,7 @@ import type {
   ListSubscriptionsResponse,
 } from '../../../../src/rpc/generated/admin-types.ts'
 import type { GroupInventory } from '../../../../src/rpc/generated/cluster-types.ts'
-import type { Cluster } from '../cluster.ts'
+import type { Cluster } from '../member/cluster.ts'
 import { QUEUE_COUNT } from '../keeping/consumers.ts'
 import type { Filter } from '../keeping/oracle.ts'
 import { HOUR_MS } from '../settings.ts'

@@ -1,7 +1,7 @@
 /** A seed in which three broker groups must agree on who still needs each message, through faults and changes. */
 import { Prng } from '../../../../src/base/prng.ts'
 import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
-import type { Cluster } from '../cluster.ts'
+import type { Cluster } from '../member/cluster.ts'
 import type { Group } from '../year/group.ts'
 import { nameOf } from './brokers.ts'
 import type { Consumer } from './clients.ts'

@@ -1,8 +1,8 @@
 /** A classic consumer that pulls each queue from its stored offset, and commits. */
 import { Aborter } from '../../../../src/base/signal.ts'
 import { parseFilter } from '../../../../src/broker/filter/parse-filter.ts'
-import { classicMember } from '../classic-session.ts'
-import { keyOf } from '../messages.ts'
+import { classicMember } from '../clients/classic-session.ts'
+import { keyOf } from '../clients/messages.ts'
 import type { Group } from './group.ts'
 import type { Account } from './oracle.ts'
 import type { Reader } from './reader.ts'

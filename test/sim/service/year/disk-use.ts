@@ -1,7 +1,7 @@
 /** Measures the data directories from outside, and checks that they stay near the size limit and level off. */
 import { assert } from '../../../../src/base/assert.ts'
 import { KIB } from '../../../../src/base/units.ts'
-import type { DataDirectory } from '../data-directory.ts'
+import type { DataDirectory } from '../member/data-directory.ts'
 import { LOG_SHAPE } from '../settings.ts'
 import type { Group } from './group.ts'
 

@@ -1,7 +1,7 @@
 /** The consumer of a JMS queue. It prefetches more than it processes, and leaves with the rest. */
 import type { Prng } from '../../../../src/base/prng.ts'
-import { ACCEPTED, type ClientSession } from '../../../support/amqp-client.ts'
-import { AmqpConnection, ConnectionLost } from '../amqp-connection.ts'
+import { ACCEPTED, type ClientSession } from '../../../support/clients/amqp-client.ts'
+import { AmqpConnection, ConnectionLost } from '../clients/amqp-connection.ts'
 import type { Group } from './group.ts'
 import type { Account } from './oracle.ts'
 import type { Reader } from './reader.ts'

@@ -1,8 +1,8 @@
 /** A seed in which one broker group keeps messages through a simulated year. */
 import { Prng } from '../../../../src/base/prng.ts'
 import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
-import { auditMember } from '../audit.ts'
-import type { Cluster } from '../cluster.ts'
+import { auditMember } from '../checks/audit.ts'
+import type { Cluster } from '../member/cluster.ts'
 import { checkHealthy } from '../sites/invariants.ts'
 import { Workstation } from '../sites/workstation.ts'
 import { STORIES } from './episodes.ts'

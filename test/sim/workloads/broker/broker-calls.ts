@@ -2,7 +2,7 @@
 import { logPosition, type Millis } from '../../../../src/base/brand.ts'
 import { utf8 } from '../../../../src/base/bytes.ts'
 import { crc32 } from '../../../../src/base/crc32.ts'
-import { ClaimPlanner } from '../../../../src/broker/consume/claim-planner.ts'
+import { ClaimPlanner } from '../../../../src/broker/consume/receive/claim-planner.ts'
 import { type BrokerMachine, MESSAGE_TYPE_NORMAL } from '../../../../src/broker/machine/index.ts'
 import type { ClaimPart, Pointer } from '../../../../src/broker/machine/commands.ts'
 import {

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { CHECKOUT } from '../../integration/installed-package.ts'
+import { CHECKOUT } from '../../integration/package/installed-package.ts'
 import { jobOf } from '../../integration/machines/machines.ts'
 import { blocksUnder } from '../../integration/machines/manual.ts'
 import { buildImage, startDocker } from '../docker.ts'

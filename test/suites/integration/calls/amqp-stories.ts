@@ -6,7 +6,7 @@ import {
   durableTopic,
   openConsumer,
   sendTexts,
-} from '../../../support/amqp-application.ts'
+} from '../../../support/clients/amqp-application.ts'
 import type { Story } from './story.ts'
 
 const AMQP = 'dledger.v1.Amqp'

@@ -1,4 +1,4 @@
-/** The administration of broker groups, in a group that joins no other one. test/suites/integration/growth.test.ts joins some. */
+/** The administration of broker groups, in a group that joins no other one. test/suites/integration/cluster/growth.test.ts joins some. */
 import { expect } from 'vitest'
 import { newTopic, type Story } from './story.ts'
 

@@ -1,7 +1,7 @@
 /** `dledger.v1.Mqtt`: what an operator changes stays changed under the next leader. */
 import { expect, vi } from 'vitest'
 import { WAIT } from '../../../../harness/wait.ts'
-import { connectDevice } from '../../../support/mqtt-device.ts'
+import { connectDevice } from '../../../support/clients/mqtt-device.ts'
 import type { Story } from './story.ts'
 
 const MQTT = 'dledger.v1.Mqtt'

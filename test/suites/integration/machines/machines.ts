@@ -18,7 +18,7 @@ import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { keepLogs } from '../../../../harness/kept-logs.ts'
 import { makeNamespaces, removeNamespaces } from '../../../../jepsen-like/cluster/namespaces.ts'
-import { type InstalledPackage, publicDirectory } from '../installed-package.ts'
+import { type InstalledPackage, publicDirectory } from '../package/installed-package.ts'
 
 export const WORKSTATION = 'workstation'
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { WAIT } from '../../../../harness/wait.ts'
-import { ClosedSite, HOSTS } from '../../integration/closed-site.ts'
+import { ClosedSite, HOSTS } from '../../integration/cluster/closed-site.ts'
 import { CLIENTS, environment } from '../classic/driver/clients.ts'
 import { Agent } from '../driver/agent.ts'
 import { build } from '../driver/languages.ts'

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { WAIT } from '../../../../harness/wait.ts'
-import { ClosedSite, onLoopback } from '../../integration/closed-site.ts'
+import { ClosedSite, onLoopback } from '../../integration/cluster/closed-site.ts'
 import { RULES, shipped } from '../shipped.ts'
 import { Prometheus } from './server.ts'
 
