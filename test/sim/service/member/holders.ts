@@ -1,60 +1,45 @@
-/**
- * The MQTT and AMQP holders that all clients of a seed share. A client that signs in passes the production access control.
- * The others may do everything.
- */
-import { authenticator as amqpAuthenticator } from '../../../../src/frontends/amqp/access/authenticate.ts'
+/** The MQTT and AMQP sockets of one group. Its holders reach the home group through the production calls. */
+import type { Prng } from '../../../../src/base/prng.ts'
+import { holderName } from '../../../../src/broker/api/holders.ts'
 import { AmqpHolder } from '../../../../src/frontends/amqp/endpoint/holder.ts'
-import type { Authenticate as AmqpAuthenticate } from '../../../../src/frontends/amqp/endpoint/ports.ts'
-import { Prng } from '../../../../src/base/prng.ts'
-import { Aborter } from '../../../../src/base/signal.ts'
-import type { AmqpStore } from '../../../../src/broker/amqp/amqp-store.ts'
-import type { MqttStore } from '../../../../src/broker/mqtt/mqtt-store.ts'
-import { authenticator as mqttAuthenticator } from '../../../../src/frontends/mqtt/access/authenticate.ts'
+import { storeAt as amqpStoreAt } from '../../../../src/frontends/amqp/store-calls.ts'
 import { MqttHolder } from '../../../../src/frontends/mqtt/session/holder.ts'
-import type { Authenticate as MqttAuthenticate } from '../../../../src/frontends/mqtt/session/ports.ts'
+import { storeAt as mqttStoreAt } from '../../../../src/frontends/mqtt/store-calls.ts'
+import { broken } from '../../../../src/base/assert.ts'
+import { standbyNotice } from '../../../../src/routing/standby-clients.ts'
 import { admitting } from '../../../support/simulated/sim-amqp-endpoint.ts'
 import { ALLOW_ALL } from '../../../support/simulated/sim-mqtt.ts'
 import type { Cluster } from './cluster.ts'
-import { enforcedOn } from './enforced-access.ts'
 import { HolderNetwork, type HolderParts } from './holder-network.ts'
 
-export class Holders {
+export interface SiteHolders {
   readonly mqtt: HolderNetwork
   readonly amqp: HolderNetwork
-
-  constructor(cluster: Cluster) {
-    const prng = new Prng(cluster.settings.seed + 7)
-    this.mqtt = new HolderNetwork(cluster, prng.split(), (parts) => openMqtt(parts, this.mqtt))
-    this.amqp = new HolderNetwork(cluster, prng.split(), openAmqp)
-  }
 }
 
-function openMqtt({ member, service, atLeader, options }: HolderParts, network: HolderNetwork): MqttHolder {
-  const { broker } = service
-  const submit: MqttStore['submit'] = async (batch) => {
-    const submitted = await atLeader(({ mqtt }) => mqtt.submit(batch, new Aborter()))
-    // Such a refusal ends its connection.
-    if (submitted.results?.some((one) => one.type === 'refused' && one.refusal === 'groupClosed'))
-      network.disturb(member)
-    return submitted
-  }
-  const authenticate: MqttAuthenticate = async (packet, ...client) =>
-    packet.userName === undefined
-      ? ALLOW_ALL
-      : mqttAuthenticator({ ...enforcedOn(service), broker, config: {} })(packet, ...client)
-  return new MqttHolder({ ...options, store: { ...broker.mqtt, submit }, authenticate })
-}
-
-function openAmqp({ service, atLeader, options }: HolderParts): AmqpHolder {
-  const submit: AmqpStore['submit'] = (batch) => atLeader(({ amqp }) => amqp.submit(batch, new Aborter()))
-  const authenticate: AmqpAuthenticate = (peer) => ({
-    ...admitting()(peer),
-    mechanisms: ['PLAIN', 'ANONYMOUS'],
-    start: (mechanism, response) => {
-      const chosen = mechanism === 'PLAIN' ? amqpAuthenticator(enforcedOn(service)) : admitting()
-      return chosen(peer).start(mechanism, response)
-    },
+export function holdersOf(cluster: Cluster, prng: Prng): SiteHolders {
+  const mqtt = new HolderNetwork(cluster, prng.split(), (holder) => {
+    const { options, calls, homeGroup } = wiringOf(holder)
+    return new MqttHolder({
+      ...options,
+      store: mqttStoreAt(calls, homeGroup),
+      authenticate: async () => ALLOW_ALL,
+    })
   })
-  const store = { ...service.broker.amqp, submit }
-  return new AmqpHolder({ ...options, store, authenticate, messageBytesMax: () => 10_000 })
+  const amqp = new HolderNetwork(cluster, prng.split(), (holder) => {
+    const { options, calls, homeGroup } = wiringOf(holder)
+    const store = amqpStoreAt(calls, homeGroup)
+    return new AmqpHolder({ ...options, store, authenticate: admitting(), messageBytesMax: () => 10_000 })
+  })
+  return { mqtt, amqp }
+}
+
+function wiringOf({ service, options }: HolderParts) {
+  const { config, ownId, members, links, homeGroup } = service.parts ?? broken('the member has a site')
+  const redirection = (): string | undefined => standbyNotice(members.members, ownId)
+  return {
+    options: { ...options, member: holderName(config.group, ownId), redirection },
+    calls: links.calls,
+    homeGroup,
+  }
 }

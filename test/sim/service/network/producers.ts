@@ -3,7 +3,7 @@ import { assert } from '../../../../src/base/assert.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { Cluster } from '../member/cluster.ts'
 import { GrpcClient } from '../clients/grpc-client.ts'
-import type { Host } from '../sites/host.ts'
+import type { Host } from '../member/host.ts'
 
 export const TOPIC = 'orders'
 export const BODY_BYTES = 16_000

@@ -1,7 +1,7 @@
 /** TCP over network interfaces that half work: segments, retransmission with backoff, and shared bandwidth. */
 import type { Prng } from '../../../../src/base/prng.ts'
 import type { Scheduler } from '../../shared/scheduler.ts'
-import type { Flow, Receiver } from '../sites/sockets.ts'
+import type { Flow, Receiver } from '../member/sockets.ts'
 
 const SEGMENT_BYTES = 1448
 const HEADER_BYTES = 66

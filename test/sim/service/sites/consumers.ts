@@ -14,7 +14,7 @@ import type { Cluster } from '../member/cluster.ts'
 import { GrpcClient } from '../clients/grpc-client.ts'
 import { keyOf, keysIn } from '../clients/messages.ts'
 import type { StoredMessage } from './history.ts'
-import type { Host } from './host.ts'
+import type { Host } from '../member/host.ts'
 import { JOBS, MQTT_NAME, TOPIC } from './topics.ts'
 import type { Branch, World } from './world.ts'
 

@@ -1,6 +1,6 @@
 /** The invariants of the site ring that concern members. Those of messages are in `lost-messages.ts` and `consumers.ts`. */
 import { assert } from '../../../../src/base/assert.ts'
-import type { Host, Site } from './host.ts'
+import type { Host, Site } from '../member/host.ts'
 import { LIMIT_MS } from './site-operator.ts'
 import type { Workstation } from './workstation.ts'
 import type { World } from './world.ts'

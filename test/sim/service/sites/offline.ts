@@ -19,7 +19,7 @@ import { installSnapshot, isSnapshotReceived } from '../../../../src/dledger/sna
 import { isCorruption } from '../../../../src/dledger/tables/tables-damaged.ts'
 import { lostAfter, SURVIVOR } from '../../../../src/ops/sites/survivor.ts'
 import { LOG_SHAPE } from '../settings.ts'
-import type { Host } from './host.ts'
+import type { Host } from '../member/host.ts'
 import type { World } from './world.ts'
 
 /** About the number of disk changes in `followFailovers`. */

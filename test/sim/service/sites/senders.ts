@@ -12,7 +12,7 @@ import type { Cluster } from '../member/cluster.ts'
 import { plainMessage } from '../conditions/new-messages.ts'
 import type { Service } from '../member/member.ts'
 import { fitsClassicBatch, keyOf, type NewMessage, type Protocol, sendTo } from '../clients/messages.ts'
-import type { Host } from './host.ts'
+import type { Host } from '../member/host.ts'
 import { BULK, idOf, JOBS, LEDGER, MQTT_NAME, TOPIC } from './topics.ts'
 import type { World } from './world.ts'
 

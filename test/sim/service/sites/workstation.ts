@@ -13,7 +13,7 @@ import { GrpcFailure } from '../../../../src/rpc/service.ts'
 import { brokerErrorOf } from '../../../../src/rpc/status.ts'
 import type { CallTypes } from '../../../../src/rpc/typed-service.ts'
 import { stub } from '../checks/status.ts'
-import type { Host, Site } from './host.ts'
+import type { Host, Site } from '../member/host.ts'
 import type { World } from './world.ts'
 
 const CALL = { timeoutMs: 20_000 }

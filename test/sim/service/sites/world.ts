@@ -5,11 +5,11 @@ import { WALL_START_MS } from '../../node/member-clock.ts'
 import type { Cluster } from '../member/cluster.ts'
 import type { Service } from '../member/member.ts'
 import { History } from './history.ts'
-import { holdersOf, type SiteHolders } from './holders.ts'
-import { Host, type Site } from './host.ts'
+import { holdersOf, type SiteHolders } from '../member/holders.ts'
+import { Host, type Site } from '../member/host.ts'
 import type { SiteFeature, SitePlan } from './plan.ts'
-import { openProcess } from './process.ts'
-import { SocketNetwork, type Stack } from './sockets.ts'
+import { openProcess } from '../member/process.ts'
+import { SocketNetwork, type Stack } from '../member/sockets.ts'
 
 /** Epochs count the seconds since 2026. */
 const WALL_OFFSET_MS = Date.UTC(2026, 5) - WALL_START_MS

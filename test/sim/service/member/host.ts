@@ -6,9 +6,9 @@ import { LogStore } from '../../../../src/dledger/log/log-store.ts'
 import { IdentityStore } from '../../../../src/dledger/membership/identity-store.ts'
 import type { MemberAddresses } from '../../../../src/dledger/membership/member-details.ts'
 import type { MemberParts } from '../../../../src/member/assemble.ts'
-import type { Cluster } from '../member/cluster.ts'
-import { DataDirectory } from '../member/data-directory.ts'
-import type { ServiceMember } from '../member/member.ts'
+import type { Cluster } from './cluster.ts'
+import { DataDirectory } from './data-directory.ts'
+import type { ServiceMember } from './member.ts'
 
 export type Site = 'east' | 'west'
 
