@@ -1,15 +1,7 @@
-/** `npm run mutants`: sets the project up and runs the tests against deliberate bugs (test/tools/mutants/run.ts). */
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { compileTool, ROOT, setUp } from './setup.mjs'
+/** `npm run mutants`: installs the packages and runs the tests against deliberate bugs (test/tools/mutants/run.ts). */
+import { install, ROOT, useCompileCache } from './setup.mjs'
 
-setUp()
-compileTool(
-  ['test/sim', 'test/tools/mutants'],
-  ['src', 'harness', 'test/sim', 'test/tools/mutants', 'test/support', 'jepsen-like/builds'],
-  'dist-sim',
-)
-const { main } = await import(
-  pathToFileURL(join(ROOT, 'dist-sim', 'test', 'tools', 'mutants', 'run.js')).href
-)
+install()
+useCompileCache()
+const { main } = await import('../test/tools/mutants/run.ts')
 process.exitCode = await main(ROOT, process.argv.slice(2))

@@ -16,7 +16,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { createRequire } from 'node:module'
+import { createRequire, enableCompileCache } from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -44,10 +44,13 @@ const BUNDLERS = {
 
 /** Installs and builds whatever is out of date. On failure, prints the error and exits. */
 export function setUp() {
-  const fault = nodeFault()
-  if (fault !== '') giveUp(fault)
   install()
   compile('tsconfig.build.json', ['src'], 'dist', BUNDLERS, manualPages())
+}
+
+/** Keeps the stripped and compiled modules of this process for the next run, and returns the directory of the cache. */
+export function useCompileCache() {
+  return enableCompileCache(join(ROOT, PACKAGES, '.cache', 'compiled')).directory
 }
 
 /** The pages of the manual that the console serves. */
@@ -174,6 +177,8 @@ export function runNode(args, env = {}) {
  * can run on for a minute and then roll back, which would delete the packages of the next run.
  */
 export function install() {
+  const fault = nodeFault()
+  if (fault !== '') giveUp(fault)
   if (installedAsLocked()) return
   const stage = join(PACKAGES, `${STAGE}${process.pid}`)
   mkdirSync(join(ROOT, stage), { recursive: true })

@@ -1,13 +1,8 @@
-/** `npm run sim -- --seeds 200`: sets the project up, compiles the simulator and runs it (test/sim/runner/run.ts). */
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { compileTool, ROOT, setUp } from './setup.mjs'
+/** `npm run sim -- --seeds 200`: installs the packages and runs the simulator (test/sim/runner/run.ts). */
+import { install, useCompileCache } from './setup.mjs'
 
-setUp()
-compileTool(
-  ['test/sim', 'test/tools/mutants'],
-  ['src', 'harness', 'test/sim', 'test/tools/mutants', 'test/support', 'jepsen-like/builds'],
-  'dist-sim',
-)
-const { main } = await import(pathToFileURL(join(ROOT, 'dist-sim', 'test', 'sim', 'runner', 'run.js')).href)
+install()
+// The worker processes use the cache too.
+process.env.NODE_COMPILE_CACHE = useCompileCache()
+const { main } = await import('../test/sim/runner/run.ts')
 process.exitCode = await main(process.argv.slice(2))

@@ -1,6 +1,7 @@
 /** Copies, edits and compiles the project's sources in another directory, for broken builds and mutants. */
 import { spawnSync } from 'node:child_process'
-import { cpSync } from 'node:fs'
+import { cpSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { assert } from '../../src/base/assert.ts'
 
@@ -30,6 +31,21 @@ export function copySources(root: string, place: string): void {
   for (const name of ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json']) {
     cpSync(join(root, name), join(place, name), { recursive: true })
   }
+}
+
+/**
+ * Type-checks `additions`, which are texts by their path, in a temporary copy of the sources at `root`. The compiler
+ * reads only these files and their imports. Returns its errors, or '' on success.
+ */
+export function checkTypes(root: string, additions: ReadonlyMap<string, string>): string {
+  if (additions.size === 0) return ''
+  using place = mkdtempDisposableSync(join(tmpdir(), 'dledger-types-'))
+  copySources(root, place.path)
+  symlinkSync(join(root, 'node_modules'), join(place.path, 'node_modules'), 'junction')
+  for (const [path, text] of additions) writeFileSync(join(place.path, path), text)
+  const config = { extends: './tsconfig.json', include: [], files: [...additions.keys()] }
+  writeFileSync(join(place.path, 'tsconfig.build.json'), JSON.stringify(config))
+  return compileAt(root, place.path, [])
 }
 
 /** Compiles the sources at `place` with the compiler at `root`. Returns its errors, or '' on success. */

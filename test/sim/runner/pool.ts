@@ -1,5 +1,6 @@
 /** Runs seeds in worker processes. This file is both the dispatcher and the workers' entry point. */
 import { fork } from 'node:child_process'
+import { flushCompileCache } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { messageOf } from '../../../src/base/errors.ts'
 import { runChecked, type AnyVerdict, type Kind, type Length } from './campaign.ts'
@@ -69,6 +70,8 @@ async function runProcess(next: () => Job | null, done: Done): Promise<void> {
 }
 
 if (process.argv[1] === FILE) {
+  // Node saves the cache at exit, but a worker is killed.
+  flushCompileCache()
   process.on('message', (message) => {
     const { kind, seed, length } = message as Job
     void runChecked(kind, seed, length).then((verdict) => process.send?.(verdict))

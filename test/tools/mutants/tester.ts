@@ -27,7 +27,7 @@ export class Tester {
   /** Runs the selected tests up to the first failure. Calls must not overlap. */
   async run(request: TestRequest): Promise<Verdict> {
     if (this.#child?.connected !== true) {
-      const program = join(import.meta.dirname, 'tester-process.js')
+      const program = join(import.meta.dirname, 'tester-process.ts')
       this.#child = fork(program, { cwd: this.#root, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
     }
     const child = this.#child

@@ -1,7 +1,5 @@
 /** Draws a seeded sample of the mutants that compile. The compiler, not a test, guards against the others. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { compileAt, copySources } from '../../../jepsen-like/builds/sources.ts'
+import { checkTypes } from '../../../jepsen-like/builds/sources.ts'
 import { digest, type Mutant, mutatedText } from './mutants.ts'
 
 /** About a third of the mutants do not compile. */
@@ -34,19 +32,14 @@ export function compilingMutants(
   texts: ReadonlyMap<string, string>,
   mutants: readonly Mutant[],
 ): Mutant[] {
-  const place = mkdtempSync(join(root, 'dist-mutate-check-'))
-  try {
-    copySources(root, place)
-    for (const mutant of mutants) {
-      const text = texts.get(mutant.file) ?? ''
-      writeFileSync(join(place, `${mutant.file}.unchanged.ts`), text)
-      writeFileSync(join(place, `${mutant.file}.${mutant.id}.ts`), mutatedText(text, mutant))
-    }
-    const output = compileAt(root, place, ['--noEmit'])
-    if (output !== '' && !output.includes('): error TS')) throw new Error(`the compiler failed: ${output}`)
-    const errorCount = (file: string, copy: string): number => output.split(`${file}.${copy}.ts(`).length - 1
-    return mutants.filter(({ file, id }) => errorCount(file, id) <= errorCount(file, 'unchanged'))
-  } finally {
-    rmSync(place, { recursive: true, force: true })
+  const copies = new Map<string, string>()
+  for (const mutant of mutants) {
+    const text = texts.get(mutant.file) ?? ''
+    copies.set(`${mutant.file}.unchanged.ts`, text)
+    copies.set(`${mutant.file}.${mutant.id}.ts`, mutatedText(text, mutant))
   }
+  const output = checkTypes(root, copies)
+  if (output !== '' && !output.includes('): error TS')) throw new Error(`the compiler failed: ${output}`)
+  const errorCount = (file: string, copy: string): number => output.split(`${file}.${copy}.ts(`).length - 1
+  return mutants.filter(({ file, id }) => errorCount(file, id) <= errorCount(file, 'unchanged'))
 }
