@@ -71,14 +71,20 @@ export async function inBatches(
   log: BulkLog['log'],
   work: (batches: BulkLog['log']) => Promise<void>,
 ): Promise<void> {
-  let hasCommitted = false
+  // It includes the commands in flight, which can commit after the refusal of another has failed the call.
+  let acceptedCount = 0
   const propose: BulkLog['log']['propose'] = async (command) => {
-    const applied = await log.propose(command)
-    hasCommitted ||= applied.reply.type !== 'refused'
-    return applied
+    acceptedCount++
+    let applied: Applied<Reply> | undefined
+    try {
+      applied = await log.propose(command)
+      return applied
+    } finally {
+      if (applied === undefined || applied.reply.type === 'refused') acceptedCount--
+    }
   }
   await work({ propose }).catch((error: unknown) => {
-    throw hasCommitted ? partlyDone(error) : error
+    throw acceptedCount > 0 ? partlyDone(error) : error
   })
 }
 

@@ -1,6 +1,7 @@
 /** A running broker: its options, its log, its jobs and its budgets. */
 export type { BrokerEvents, BrokerHost, BrokerOptions } from '../broker-options.ts'
 export { Broker } from '../broker.ts'
+export { inBatches, partlyDone } from '../bulk-driver.ts'
 export { CLOCKS_AGREE_MS } from '../clock/agreed-time.ts'
 export { LeaderJob } from '../leader-job.ts'
 export { budgetWarnings } from '../memory-budgets.ts'

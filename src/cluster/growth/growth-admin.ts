@@ -100,23 +100,25 @@ export class GrowthAdmin {
   }
 
   sync(request: SyncGroupsRequest, signal: Signal): Promise<ClusterChanges> {
-    return syncGroups(this.#access(signal), request)
+    return this.#change(signal, (access) => syncGroups(access, request))
   }
 
   async extend(request: ExtendTopicsRequest, signal: Signal): Promise<ClusterChanges> {
-    return extendTopics(this.#access(signal), { ...request, fenceMs: checkedFence(request.fenceMs) })
+    const fenceMs = checkedFence(request.fenceMs)
+    return this.#change(signal, (access) => extendTopics(access, { ...request, fenceMs }))
   }
 
   async drain(request: DrainGroupRequest, signal: Signal): Promise<DrainGroupResponse> {
-    return drainGroup(this.#access(signal), { ...request, fenceMs: checkedFence(request.fenceMs) })
+    const fenceMs = checkedFence(request.fenceMs)
+    return this.#change(signal, (access) => drainGroup(access, { ...request, fenceMs }))
   }
 
   remove(request: RemoveBrokerGroupRequest, signal: Signal): Promise<RemoveBrokerGroupResponse> {
-    return removeGroup(this.#access(signal), request)
+    return this.#change(signal, (access) => removeGroup(access, request))
   }
 
   endHold(request: EndHoldRequest, signal: Signal): Promise<EndHoldResponse> {
-    return endHolds(this.#access(signal), request)
+    return this.#change(signal, (access) => endHolds(access, request))
   }
 
   /** Runs `watchForwards` until the signal aborts. */
@@ -124,9 +126,18 @@ export class GrowthAdmin {
     return watchForwards({ ...options, access: this.#access(signal) })
   }
 
-  #access(signal: Signal): ClusterAccess {
+  /** Runs a change of several steps. It fails with the outcome `none` only if no step can have changed a group. */
+  async #change<Reply>(signal: Signal, run: (access: ClusterAccess) => Promise<Reply>): Promise<Reply> {
+    let hasChanged = false
+    return run(this.#access(signal, () => (hasChanged = true))).catch((cause: unknown) => {
+      if (!hasChanged || !(cause instanceof BrokerError)) throw cause
+      throw new BrokerError(cause.code, cause.message, { outcome: 'unknown', cause })
+    })
+  }
+
+  #access(signal: Signal, changed?: () => void): ClusterAccess {
     const { ownGroup, calls, clock } = this.#options
-    return { ownGroup, clock, signal, at: (group) => stepsAt(calls, group) }
+    return { ownGroup, clock, signal, at: (group) => stepsAt(calls, group, changed) }
   }
 }
 

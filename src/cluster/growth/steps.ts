@@ -8,6 +8,7 @@ import {
   type Placement,
   type ShardProgress,
 } from '../../base/cluster/broker-groups.ts'
+import { BrokerError } from '../../base/errors.ts'
 import type { GroupRequest } from '../../broker/api/catalog.ts'
 import type { Call } from '../../routing/calls/call.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
@@ -188,36 +189,48 @@ export function serveSteps(calls: Calls, steps: StepFunctions & Omit<GroupSteps,
   for (const name of Object.keys(STEP_CALLS)) if (isStep(name)) serve(name)
 }
 
-/** The steps of a group's leader. They take no signal, because a rollback must outlast its caller. */
-export function stepsAt(calls: Calls, group: string): GroupSteps {
+/**
+ * The steps of a group's leader. They take no signal, because a rollback must outlast its caller. `changed` is called
+ * after each step that may have changed the group.
+ */
+export function stepsAt(calls: Calls, group: string, changed?: () => void): GroupSteps {
   const at =
     <Name extends Step>(name: Name) =>
     (request: RequestOf<Name>): Promise<ReplyOf<Name>> =>
       calls.toLeader(STEP_CALLS[name], request, { group })
+  const change =
+    <Name extends Step>(name: Name) =>
+    (request: RequestOf<Name>): Promise<ReplyOf<Name>> => {
+      const reply = at(name)(request)
+      reply.then(changed, (error: unknown) => {
+        if (error instanceof BrokerError && error.outcome === 'unknown') changed?.()
+      })
+      return reply
+    }
   return {
     inventory: ({ salt }) => inventoryAt(calls, group, salt),
     readers: () => allPages((page) => calls.toLeader(READERS_CALL, page, { group })),
     backlog: (request) => backlogInParts(at('backlog'), request),
     standbyProgress: at('standbyProgress'),
-    record: at('record'),
-    replaceGroups: at('replaceGroups'),
-    setState: at('setState'),
-    forget: at('forget'),
+    record: change('record'),
+    replaceGroups: change('replaceGroups'),
+    setState: change('setState'),
+    forget: change('forget'),
     progress: at('progress'),
-    place: at('place'),
+    place: change('place'),
     exportUsers: at('exportUsers'),
-    importUsers: at('importUsers'),
-    deleteUsers: at('deleteUsers'),
+    importUsers: change('importUsers'),
+    deleteUsers: change('deleteUsers'),
     exportConsumerGroups: at('exportConsumerGroups'),
-    importConsumerGroups: at('importConsumerGroups'),
-    importSettings: at('importSettings'),
-    copySubscriptions: at('copySubscriptions'),
-    endHold: at('endHold'),
-    addTopic: at('addTopic'),
-    deleteTopic: at('deleteTopic'),
+    importConsumerGroups: change('importConsumerGroups'),
+    importSettings: change('importSettings'),
+    copySubscriptions: change('copySubscriptions'),
+    endHold: (request) => (request.dryRun ? at : change)('endHold')(request),
+    addTopic: change('addTopic'),
+    deleteTopic: change('deleteTopic'),
     forwards: at('forwards'),
-    startForward: at('startForward'),
-    stopForward: at('stopForward'),
+    startForward: change('startForward'),
+    stopForward: change('stopForward'),
   }
 }
 

@@ -15,7 +15,7 @@ import {
   recreationProblem,
   type SaveSnapshot,
 } from '../../broker/api/ledger.ts'
-import type { Admission, ReplicatedLog } from '../../broker/api/lifecycle.ts'
+import { type Admission, partlyDone, type ReplicatedLog } from '../../broker/api/lifecycle.ts'
 import type { DroppedRepeats } from '../../broker/api/messages.ts'
 import type { EncodedCommand } from '../../broker/api/state.ts'
 import type { Applied } from '../../dledger/replication/proposals.ts'
@@ -104,10 +104,13 @@ export class LedgerLeader {
 
   /** A large ledger is deleted in steps, which bounds the work of applying one log entry. */
   async #command(command: LedgerCommand): Promise<LedgerAnswer> {
-    for (;;) {
-      const { index, reply } = await this.#replyTo(encodeLedgerCommand(command))
-      if (command.type !== 'deleteLedger' || reply.type !== 'trimmed') return answerOf(index, reply)
+    let applied = await this.#replyTo(encodeLedgerCommand(command))
+    while (command.type === 'deleteLedger' && applied.reply.type === 'trimmed') {
+      applied = await this.#replyTo(encodeLedgerCommand(command)).catch((error: unknown) => {
+        throw partlyDone(error)
+      })
     }
+    return answerOf(applied.index, applied.reply)
   }
 
   async #propose(command: EncodedCommand): Promise<LedgerAnswer> {

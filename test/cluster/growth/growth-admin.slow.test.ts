@@ -123,10 +123,13 @@ describe('extend', () => {
     for (let calls = 0, isDone = false; !isDone; calls++) {
       const world = await start('a', 'b')
       world.callsLeft = calls
-      isDone = await extend(world).then(
-        () => true,
-        () => false,
+      const outcome = await extend(world).then(
+        () => 'done',
+        (error) => error.outcome,
       )
+      isDone = outcome === 'done'
+      const copies = [...machine(world, 'b').topics(), ...machine(world, 'b').groups()]
+      expect(outcome === 'none' ? copies : []).toEqual([])
       world.callsLeft = Infinity
       await extend(world)
       const [here, there] = ['a', 'b'].map((name) => machine(world, name).topic('f')?.placement)

@@ -1,7 +1,9 @@
 /** Join, sync, extend and rejoin give every group the cluster's settings and quotas. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { catalogSummary } from '../../../src/health/status/cluster/describe-cluster.ts'
 import { isolationSetting, type SettingChange } from '../../../src/base/attributes/settings.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { SETTING_CHANGES_MAX } from '../../../src/base/limits.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
 import { requestKey } from '../../support/simulated/sim-broker.ts'
 import { NEVER, World } from './world.ts'
@@ -20,8 +22,8 @@ function set(world: World, group: string, ...changes: SettingChange[]): Promise<
 const settingsOf = (world: World, group: string) => world.at(group).sim.broker.machine.settings()
 const digestOf = (world: World, group: string) =>
   catalogSummary(world.at(group).sim.broker.machine).settingsDigest
-const sync = (world: World) =>
-  world.finish(world.at('a').admin.sync({ importFrom: [], dryRun: false }, NEVER))
+const sync = (world: World, importFrom: string[] = []) =>
+  world.finish(world.at('a').admin.sync({ importFrom, dryRun: false }, NEVER))
 
 test("a joining group gets the cluster's settings and brings its quotas, but overrides no configuration", async () => {
   const world = await World.start('a', 'b')
@@ -51,6 +53,33 @@ test('a new copy of a topic gets its quotas, and a sync repairs a difference', a
   expect(settingsOf(world, 'b')).toEqual([HOURS, { ...OF_TOPIC, value: 2 }])
   expect(digestOf(world, 'b')).toBe(digestOf(world, 'a'))
 })
+
+test.each([
+  ['to', 'a', 'b', []],
+  ['from', 'b', 'a', ['b']],
+])(
+  'a copy %s a group that is interrupted after the first batch has an unknown outcome, and a repeat finishes it',
+  async (_, from, to, importFrom) => {
+    const world = await World.start('a', 'b')
+    await world.join(['a', 'b'])
+    const quotas = Array.from({ length: SETTING_CHANGES_MAX }, (__, at) => ({
+      ...OF_NAMESPACE,
+      name: `n${at}`,
+    }))
+    await set(world, from, ...quotas)
+    await set(world, from, OF_USER)
+    const { steps } = world.at(to)
+    const importSettings = steps.importSettings.bind(steps)
+    vi.spyOn(steps, 'importSettings')
+      .mockImplementationOnce(importSettings)
+      .mockRejectedValueOnce(new BrokerError('DISK_FULL', 'interrupted'))
+    await expect(sync(world, importFrom)).rejects.toMatchObject({ outcome: 'unknown' })
+    expect(settingsOf(world, to)).toHaveLength(SETTING_CHANGES_MAX)
+    await sync(world, importFrom)
+    expect(settingsOf(world, to)).toHaveLength(SETTING_CHANGES_MAX + 1)
+    expect(digestOf(world, 'b')).toBe(digestOf(world, 'a'))
+  },
+)
 
 test('a restored group gets the settings of the cluster and loses those of its backup', async () => {
   const world = await World.start('a', 'b')

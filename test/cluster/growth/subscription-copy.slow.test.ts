@@ -1,5 +1,6 @@
 /** A subscription reaches every broker group of its topic, and no group releases a message that it may owe. */
 import { expect, test, vi } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
 import { TOPIC_SUBSCRIPTIONS_MAX } from '../../../src/base/limits.ts'
 import { ITEM_UNITS } from '../../../src/base/scheduler.ts'
 import { withdrawCopy } from '../../../src/broker/catalog/unused-copies.ts'
@@ -133,7 +134,7 @@ test('a first read elsewhere does not replace a declared later start', async () 
   expect(await a.consume('weekly')).toEqual(['new'])
 })
 
-test('many subscriptions are copied in pages, and an idle cluster then exchanges one digest', async () => {
+test('many subscriptions are copied in pages, although the second fails once, and an idle cluster then exchanges one digest', async () => {
   const { world, a, b, pass } = await start()
   const {
     names,
@@ -142,8 +143,12 @@ test('many subscriptions are copied in pages, and an idle cluster then exchanges
   await world.finish(
     Promise.all(Array.from({ length: 300 }, (_, at) => names.declare(`g${at}`, a.view().topic('t'), {}))),
   )
-  await pass(2 * ROUND_MS)
-  expect(b.subscribers()).toHaveLength(300)
+  const copyPage = own.copies.bind(own)
+  const copies = vi.spyOn(own, 'copies').mockImplementationOnce(copyPage)
+  copies.mockRejectedValueOnce(new BrokerError('DISK_FULL', 'interrupted'))
+  await pass(3 * ROUND_MS)
+  expect(b.subscribers()).toEqual(a.subscribers())
+  expect(copies.mock.calls.map(([, groups]) => groups.length)).toEqual([128, 128, 128, 44])
   const [digests, subscribers] = [vi.spyOn(own, 'digests'), vi.spyOn(own, 'records')]
   await pass(ROUND_MS)
   expect((await digests.mock.results[0].value).topics).toEqual([])

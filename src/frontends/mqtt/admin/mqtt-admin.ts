@@ -6,7 +6,7 @@ import type { LogPosition } from '../../../base/brand.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { filterFault, nameFault, splitShare } from '../../../base/mqtt/names.ts'
 import type { Scheduler } from '../../../base/scheduler.ts'
-import type { Broker } from '../../../broker/api/lifecycle.ts'
+import { type Broker, inBatches } from '../../../broker/api/lifecycle.ts'
 import { mqttMessageOf } from '../../../broker/api/messages.ts'
 import { type HeldMessage, type MqttView, proposeSteps, type Session } from '../../../broker/api/mqtt.ts'
 import type { ListMqttSessionsRequest, MqttCalls, MqttSession } from '../../../rpc/generated/mqtt-types.ts'
@@ -137,7 +137,7 @@ function retainedOperations({
       const steps = (await retainedOf(mqtt, filter, scheduler)).map(
         ({ id }) => ({ type: 'deleteRetained', message: id }) as const,
       )
-      if (!dryRun) await proposeSteps(log, steps)
+      if (!dryRun) await inBatches(log, (batches) => proposeSteps(batches, steps))
       return { messages: steps.length }
     },
   }
