@@ -51,6 +51,7 @@ export function partsOf(isFull, seed) {
       part('prometheus', 900, `.ci/with-tools prometheus ${LTS} ${VITEST} prometheus`),
       part('jms', 1200, `${INTEROP} --jms`),
       part('counts', 900, 'npm run bench -- counts'),
+      part('compatibility', 1200, `${LTS} ${VITEST} compatibility`),
     ]).map((one) => ({ ...one, acceptsCi: true })),
     ...(isFull ? [...sharedCampaigns(seed), ...exclusiveCampaigns(seed)] : samples()),
   ]
@@ -66,7 +67,6 @@ function slowTests() {
 // biome-ignore format: one part per line
 function samples() {
   return lane('processes', [
-    part('compatibility', 1200, `${LTS} ${VITEST} compatibility`),
     part('jepsen', 1500, `${JEPSEN} campaign --ci --seed 1 --rate 150 --sample 2`),
     part('jepsen-mqtt-jms', 900, `${JEPSEN} --ci --seed 1 --rate 100 --workload mqtt,jms,shop --once --time 5 --nemesis transfer-leader,kill-leader,kill-follower`),
     part('interop', 1200, `${INTEROP} --ci --language node`),
@@ -100,7 +100,7 @@ function simulations() {
     simulation('sim-ledger', `${timed(180)} --short --ring core --machine ledger --seeds 100`),
     simulation('sim-service', `${timed(2700)} --ring service --seeds 10`),
     simulation('sim-directed', `${timed(300)} --ring directed --seeds 30`),
-    simulation('sim-machines', 'PROPERTY_SEED=$FIRST_SEED MACHINE_SECONDS=750 MACHINE_SEEDS=100 nice -n 19 npx vitest run test/sim/machines'),
+    simulation('sim-machines', 'PROPERTY_SEED=$FIRST_SEED MACHINE_SECONDS=750 MACHINE_SEEDS=100 nice -n 19 npx vitest run test/sim/machines/{seeds,forks}.slow.test.ts'),
     simulation('sim-sites', `${timed(1200)} --ring sites --seeds 50`),
     simulation('sim-year', `${timed(2700)} --ring year --seeds 15`),
     simulation('sim-keeping', `${timed(600)} --ring keeping --seeds 100`),
@@ -119,7 +119,6 @@ function sharedCampaigns(seed) {
   return [
     ...lane('soak', [part('soak', 9000, `PROPERTY_SEED=${seed} ${LTS} ${VITEST} soak`)]),
     ...lane('processes', [
-      part('compatibility', 1200, `${LTS} ${VITEST} compatibility`),
       part('upgrade', 1800, `${LTS} ${VITEST} upgrade`),
       part('upgrade-classic', 1800, `${INTEROP} --classic --upgrade --client java4,java5,go`),
       part('cli-groups', 1800, `CLI_GROUPS=2 ${LTS} ${VITEST} integration $(grep -rl --include=*.test.ts cli-cluster.ts test/suites/integration)`),

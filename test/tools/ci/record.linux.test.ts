@@ -171,7 +171,14 @@ test('a simulator continues at the first seed that has not passed, and fails if 
 
 test('the parts that accept a pass of CI have the same command there', () => {
   const [plain, full] = [false, true].map((isFull) => partsOf(isFull, '1').filter((part) => part.acceptsCi))
-  expect(full.map(({ name }) => name)).toEqual(['integration', 'browser', 'prometheus', 'jms', 'counts'])
+  expect(full.map(({ name }) => name)).toEqual([
+    'integration',
+    'browser',
+    'prometheus',
+    'jms',
+    'counts',
+    'compatibility',
+  ])
   expect(full).toEqual(plain)
 })
 
