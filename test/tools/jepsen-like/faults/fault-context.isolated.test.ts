@@ -11,7 +11,7 @@ test.each([
   const members = [1, 2, 3].map((id) => {
     const describeMember = () =>
       Promise.resolve(id === 3 && performance.now() < endMs ? early : { leaderId: 1 })
-    return { id, alive: true, admin: { describeMember } }
+    return { id, alive: true, logFile: '', admin: { describeMember } }
   })
   const settled = new FaultContext({ cluster: { members } } as unknown as FaultContextParts).settled()
   await vi.runAllTimersAsync()
