@@ -3,14 +3,13 @@
 
 const { existsSync, writeSync } = require('node:fs')
 const path = require('node:path')
-const { pathToFileURL } = require('node:url')
 const { nodeFault } = require('./node-version.cjs')
 
 const CONFIG_CODE = 78
 const ROOT = path.join(__dirname, '..')
 
 module.exports = function launch(program, options) {
-  const main = path.join(ROOT, 'dist', 'cli', `${program}.js`)
+  const main = path.join(ROOT, 'dist', 'cli', `${program}.cjs`)
   const fault = nodeFault() || (existsSync(main) ? '' : buildFault(program))
   if (fault !== '') {
     console.error(fault)
@@ -18,16 +17,8 @@ module.exports = function launch(program, options) {
     return
   }
   if (printedVersion()) return
-  const commonJs = main.replace(/js$/, 'cjs')
-  if (existsSync(commonJs)) {
-    if (options.usesCodeCache) require('./run-bundle.cjs')(commonJs, process.argv.slice(2))
-    else require(commonJs)
-    return
-  }
-  import(pathToFileURL(main).href).catch((error) => {
-    console.error(error)
-    process.exitCode = 1
-  })
+  if (options.usesCodeCache) require('./run-bundle.cjs')(main, process.argv.slice(2))
+  else require(main)
 }
 
 /** Answers a lone `--version` without loading the program. If the write fails, the program repeats and reports it. */

@@ -1,6 +1,6 @@
 /**
  * A replicated key-value store over HTTP. Start any number of copies, each on its own port:
- * `npx tsc -p examples && node dist-examples/kv-store.js localhost:8081,localhost:8082,localhost:8083 3000`.
+ * `node examples/kv-store.ts localhost:8081,localhost:8082,localhost:8083 3000`.
  * Then `curl -X PUT -d blue localhost:3000/color`, and `curl localhost:3000/color` at any copy.
  */
 import { createServer, type IncomingMessage } from 'node:http'

@@ -1,6 +1,6 @@
 /**
  * A ledger from TypeScript: makes one, appends in a stream, and reads it back. With the development cluster
- * (`npm start`) running: `npx tsc -p examples && node dist-examples/ledger.js localhost:8081`.
+ * (`npm start`) running: `node examples/ledger.ts localhost:8081`.
  */
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'

@@ -2,7 +2,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { ALLOCATOR_ENVIRONMENT } from '../src/config/allocator.ts'
 
 /** The `dledger` executable of this build. */
@@ -19,11 +18,9 @@ export function exitOnSignals(): void {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
 }
 
-/** The root directory of the project, wherever this file was compiled to. */
+/** The root directory of the project. */
 export function projectFolder(): string {
-  let folder = dirname(fileURLToPath(import.meta.url))
-  while (!existsSync(programOf(folder))) folder = dirname(folder)
-  return folder
+  return dirname(import.meta.dirname)
 }
 
 /** The `dledger` executable of the build in `folder`. */

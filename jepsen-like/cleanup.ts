@@ -1,6 +1,6 @@
 /** Removes what runs leave on this host, and heals the faults that they injected on other hosts. */
 import { spawn } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
+import { join } from 'node:path'
 import { removeImages } from './cluster/image-disks.ts'
 import { noNamespaces, removeNamespaces } from './cluster/namespaces.ts'
 import { endProcesses, unmarked } from './cluster/processes.ts'
@@ -24,7 +24,7 @@ export function removeLeftovers(creator?: number): readonly string[] {
  * must heal, and may be an empty string. Returns a function that stops it, to be called after a normal cleanup.
  */
 export function startReaper(hostsFile: string): () => void {
-  const program = fileURLToPath(new URL('./reaper.js', import.meta.url))
+  const program = join(import.meta.dirname, 'reaper.ts')
   const reaper = spawn(process.execPath, [program, String(process.pid), hostsFile], {
     stdio: ['pipe', 'ignore', 'ignore'],
     env: unmarked(),

@@ -147,7 +147,7 @@ async function execute(program: string, options: RunOptions): Promise<Outcome> {
     options,
     secureConfig: security?.config,
   }
-  const file = fileURLToPath(new URL(`./${program}.js`, import.meta.url))
+  const file = fileURLToPath(new URL(`./${program}.ts`, import.meta.url))
   const line = [...(spaces?.clientPrefix ?? []), process.execPath, file, JSON.stringify(place)]
   child = spawn(line[0] ?? '', line.slice(1), { stdio: 'inherit', env: (security ?? remote)?.environment })
   const code = await new Promise<number | null>((resolve) => child?.once('exit', resolve))

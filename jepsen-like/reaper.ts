@@ -1,7 +1,7 @@
 /**
  * Cleans up after its parent process, however that ends. It detects the end when its standard input closes.
  *
- *   node reaper.js PID HOSTS_FILE
+ *   node reaper.ts PID HOSTS_FILE
  */
 import { existsSync } from 'node:fs'
 import { removeLeftovers } from './cleanup.ts'

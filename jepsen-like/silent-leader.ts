@@ -5,9 +5,9 @@
  */
 import { Group } from '../harness/group.ts'
 import { sleep } from '../harness/wait.ts'
-import type { LoadResult } from '../bench/load-result.ts'
-import { median, printTable } from '../bench/report.ts'
-import { runLoad } from '../bench/run-load.ts'
+import type { LoadResult } from '../bench/load/load-result.ts'
+import { median, printTable } from '../bench/support/report.ts'
+import { runLoad } from '../bench/load/run-load.ts'
 import { enterRun } from './place.ts'
 import { hostOf, runScript } from './scripts.ts'
 

@@ -192,6 +192,6 @@ function olderBuild(from: string): string {
 
 /** Starts the switch that carries slow and lossy traffic (scripts/slow, scripts/flaky). */
 function startSwitch(folder: string, host: string, file: string): ChildProcess {
-  const program = fileURLToPath(new URL('./cluster/user-switch.js', import.meta.url))
+  const program = fileURLToPath(new URL('./cluster/user-switch.ts', import.meta.url))
   return startLogged([program, host, String(SWITCH_PORT), file], join(folder, 'switch.log'))
 }

@@ -1,6 +1,8 @@
-/** `npm run bench -- NAME`: sets the project up, compiles the benchmarks and runs one. */
-import { compileTool, runNode, setUp } from './setup.mjs'
+/** `npm run bench -- NAME`: sets the project up and runs one benchmark. The measured members and clients are bundles. */
+import { ROOT, setUp, useCompileCache } from './setup.mjs'
 
 setUp()
-compileTool(['bench'], ['src', 'harness', 'bench'], 'dist-bench')
-process.exitCode = runNode(['dist-bench/bench/main.js', ...process.argv.slice(2)])
+// Child processes do not get the cache, because it would shorten the measured starts.
+useCompileCache()
+process.chdir(ROOT)
+await import('../bench/main.ts')

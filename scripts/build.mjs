@@ -1,4 +1,4 @@
-/** `npm run build`: installs the packages and compiles the sources, if anything has changed. */
+/** `npm run build`: installs the packages and bundles the sources, if anything has changed. */
 import { setUp } from './setup.mjs'
 
 setUp()

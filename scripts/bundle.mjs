@@ -1,6 +1,6 @@
 /**
- * `node scripts/bundle.mjs DIR`: bundles the compiled modules in DIR and their libraries into a few files for each
- * command. Unbundled, Node spends most of a start resolving and reading modules.
+ * `node scripts/bundle.mjs DIR [PREVIOUS]`: bundles the `src` beside DIR and its libraries into a few files for each
+ * command. Unbundled, Node spends most of a start resolving and reading modules. Unchanged parts are copied from PREVIOUS.
  *
  * V8 keeps the source text of every loaded file in its heap, at two bytes a character if one of them is not Latin-1.
  * So the bundles have no comments and only ASCII, and each has only the code that its own binary uses. Names and line
@@ -11,20 +11,23 @@
  * DIR/licenses.txt has the licenses of the bundled libraries.
  *
  * The bundler drops a module of `src` whose exports are unused, so no module may be imported only for its side effects.
- * A change in node_modules takes effect only after a build.
+ * A change in node_modules takes effect only after `dist` is deleted.
  */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { dirname, join, relative, resolve } from 'node:path'
+import { dirname, join, parse, relative } from 'node:path'
 import { rolldown } from 'rolldown'
+import { transformSync } from 'rolldown/utils'
+import { buildPart, DIST } from './build-part.mjs'
 import { constantImports } from './constant-imports.mjs'
+import { writeDeclarations } from './declarations.mjs'
 import { licenses } from './licenses.mjs'
 
 /** No process needs these packages to start. */
 const EXTERNAL = /^(?:aws4|dns-packet|lz4-napi|ws)(?:\/|$)/
 
 /** Many commands use these small modules, each of which would be a chunk. */
-const HELPERS = /[/\\](?:shell-word|byte-text|suggest|whole-option|duration-option|ops[/\\]format)\.js$/
+const HELPERS = /[/\\](?:shell-word|byte-text|suggest|whole-option|duration-option|ops[/\\]format)\.ts$/
 
 /** Libraries find their .proto files and native addons through `__dirname`, so it must name the installed directory. */
 const installedDirname = {
@@ -44,9 +47,18 @@ const installedDirname = {
   },
 }
 
+/** grpc-js needs the loader only for services that no program offers. */
+const externalLoader = {
+  name: 'external-loader',
+  resolveId: {
+    filter: { id: /^@grpc\/proto-loader$/ },
+    handler: (id, importer) => (importer.includes('grpc-js') ? { id, external: true } : null),
+  },
+}
+
 /** Jest's fake timers also hold back `process.nextTick`, without which grpc-js completes no call. */
 const REAL_TICKS = {
-  transform: { define: { 'process.nextTick': '__nextTick' } },
+  define: { 'process.nextTick': '__nextTick' },
   intro: "const __nextTick = require('node:vm').runInThisContext('process.nextTick');",
 }
 
@@ -67,16 +79,14 @@ const packageImports = {
   renderChunk: (code) => ({ code: code.replaceAll(/(?<![\w$.])import(?=\(")/g, '__load'), map: null }),
 }
 
-// Bundles are written beside the entry points, so that module-relative paths, such as to .proto files, still resolve.
-const dist = resolve(process.argv[2] ?? 'dist')
-const dir = join(dist, 'cli')
-const bundledIds = []
+const PROJECT = dirname(DIST)
+const SOURCE = join(PROJECT, 'src')
 
 /** Applications bundle the client again, so its bundle names no file and no package. */
 const selfContained = {
   name: 'self-contained',
   resolveId(id) {
-    if (id === 'level') return join(dist, 'client/spool/installed-level.js')
+    if (id === 'level') return join(SOURCE, 'client/spool/installed-level.ts')
     // grpc-js needs the loader only for channelz and load reports, which the client does not use.
     return id === '@grpc/proto-loader' ? '\0empty' : null
   },
@@ -92,10 +102,38 @@ const withoutGrpcServer = {
   },
 }
 
-// Only CommonJS can use the code cache.
-for (const name of ['dledger', 'dledger-cli']) {
-  const entry = join(dir, `${name}.js`)
-  await bundle(name, entry, 'cjs', {
+const PARTS = {
+  dledger: (part) => bundleProgram(part, 'dledger'),
+  'dledger-cli': (part) => bundleProgram(part, 'dledger-cli', withoutGrpcServer),
+  async certificates(part) {
+    await bundle(part, 'cli/reflect.cjs', { entry: 'reflect-metadata' })
+    await bundle(part, 'cli/x509.cjs', { entry: '@peculiar/x509' })
+  },
+  'fault-script': (part) => bundle(part, 'cli/dev/fault-script.js'),
+  // Deployed programs read the format level of an archive from this file (src/ops/deploy/release/release-level.ts).
+  levels(part) {
+    const file = join(SOURCE, 'broker/machine/levels.ts')
+    part.write('broker/machine/levels.js', transformSync(file, part.read(file)).code)
+  },
+  async testing(part) {
+    await bundle(part, 'testing/worker.cjs')
+    await bundle(part, 'testing/dev-entry.cjs')
+    await bundleExport(part, 'testing', installedDirname)
+  },
+  async client(part) {
+    await bundleExport(part, 'client', selfContained, { external: [], codeSplitting: false })
+    part.write('client/licenses.txt', licenses('The dledger client', part.libraries))
+  },
+  declarations: (part) => writeDeclarations(part, SOURCE, ['client/index', 'testing/index']),
+}
+
+const libraries = []
+for (const [name, make] of Object.entries(PARTS)) libraries.push(...(await buildPart(name, make)))
+writeFileSync(join(DIST, 'licenses.txt'), licenses('dledger', libraries))
+
+/** Only CommonJS can use the code cache. The ES module starts the program without its launcher. */
+async function bundleProgram(part, name, ...plugins) {
+  await bundle(part, `cli/${name}.cjs`, {
     // What every command loads goes into one file. Otherwise each on-demand import splits it further.
     codeSplitting: {
       groups: [
@@ -103,83 +141,66 @@ for (const name of ['dledger', 'dledger-cli']) {
         { name: 'helpers', test: HELPERS },
       ],
     },
-    plugins: [installedDirname, packageImports, constantImports, name === 'dledger-cli' && withoutGrpcServer],
+    plugins: [installedDirname, packageImports, constantImports, ...plugins],
     intro: 'const __load = module.importPackage ?? ((name) => import(name));',
   })
-  // The package lacks the modules that the compiled entry point imports.
-  writeFileSync(entry, `import './${name}.cjs'\n`)
-  rmSync(`${entry}.map`, { force: true })
+  part.write(`cli/${name}.js`, `import './${name}.cjs'\n`)
 }
-await bundle('reflect', 'reflect-metadata', 'cjs')
-await bundle('x509', '@peculiar/x509', 'cjs')
-await bundle('fault-script', join(dir, 'dev/fault-script.js'), 'esm', { out: join(dir, 'dev') })
-const testing = join(dist, 'testing')
-for (const name of ['worker', 'dev-entry'])
-  await bundle(name, join(testing, `${name}.js`), 'cjs', { out: testing })
-await bundleExport(testing, installedDirname)
-const client = join(dist, 'client')
-const clientIds = await bundleExport(client, selfContained, { external: [], codeSplitting: false })
-writeFileSync(join(client, 'licenses.txt'), licenses('The dledger client', clientIds))
-writeFileSync(join(dist, 'licenses.txt'), licenses('dledger', bundledIds))
 
 /**
  * Bundles an exported module as CommonJS, because some loaders, such as Jest's, cannot `require` an ES module. The ES
- * module re-exports the bundle, so `import` and `require` give the same classes.
+ * module re-exports the bundle, so `import` and `require` give the same classes. Such loaders also parse the bundle
+ * themselves, so it has no syntax that is newer than ES2025.
  */
-async function bundleExport(out, plugin, options) {
-  const entry = join(out, 'index.js')
-  const plugins = [plugin, realTimers]
-  const ids = await bundle('index', entry, 'cjs', { out, plugins, ...REAL_TICKS, ...options })
-  const names = readFileSync(join(out, 'index.cjs'), 'utf8').match(/(?<=^exports\.)\w+/gm)
-  writeFileSync(entry, `export { ${names.join(', ')} } from './index.cjs'\n`)
-  rmSync(`${entry}.map`, { force: true })
-  declareForCommonJs(join(out, 'index'))
-  return ids
+async function bundleExport(part, directory, plugin, options) {
+  const file = `${directory}/index.cjs`
+  await bundle(part, file, { plugins: [plugin, realTimers], target: 'es2025', ...REAL_TICKS, ...options })
+  const names = readFileSync(join(DIST, file), 'utf8').match(/(?<=^exports\.)\w+/gm)
+  part.write(`${directory}/index.js`, `export { ${names.join(', ')} } from './index.cjs'\n`)
 }
 
-/** Copies the declarations of a module and of its imports to .d.cts files, which TypeScript lets CommonJS code import. */
-function declareForCommonJs(module) {
-  if (existsSync(`${module}.d.cts`)) return
-  const imports = /(?<=['"])(\.\.?\/[\w./-]+)\.[jt]s(?=['"])/g
-  const text = readFileSync(`${module}.d.ts`, 'utf8')
-  writeFileSync(`${module}.d.cts`, text.replaceAll(imports, '$1.cjs'))
-  for (const [, path] of text.matchAll(imports)) declareForCommonJs(join(dirname(module), path))
-}
-
-/** Returns the ids of the bundled modules. */
-async function bundle(name, entry, format, options = {}) {
-  const { out = dir, external = isExternal, plugins = [installedDirname], codeSplitting = true } = options
-  const extension = format === 'cjs' ? 'cjs' : 'js'
-  const build = await rolldown({
+/**
+ * Writes the bundle `file`, whose extension gives the format. Its default entry has the same path in `src`, so that
+ * module-relative paths, such as to .proto files, still resolve.
+ */
+async function bundle(part, file, options = {}) {
+  const { dir, name, ext: extension } = parse(file)
+  const { entry = join(SOURCE, dir, `${name}.ts`), target = 'esnext', define = {} } = options
+  const { external = EXTERNAL, plugins = [installedDirname], codeSplitting = true } = options
+  // The options are patterns and not functions, because a call from the bundler's threads for each import is slow.
+  await using build = await rolldown({
     input: { [name]: entry },
-    // Chunk hashes cover the module paths, which must not include the name of the temporary build directory.
-    cwd: dir,
+    // Chunk hashes cover the module paths, which must not include the place of the checkout.
+    cwd: PROJECT,
+    // Unlike Node's type stripping, the bundler follows `useDefineForClassFields`.
+    tsconfig: join(PROJECT, 'tsconfig.json'),
     platform: 'node',
     external,
     // Otherwise one constant from an index module would load every module behind it. @exodus/bytes has such a module too.
-    treeshake: { moduleSideEffects: (id) => id.includes('node_modules') && !id.includes('@exodus') },
-    plugins,
-    transform: options.transform,
+    treeshake: {
+      moduleSideEffects: [
+        { test: /@exodus/, sideEffects: false },
+        { test: /node_modules/, sideEffects: true },
+        { test: /./, sideEffects: false },
+      ],
+    },
+    // The unused modules behind an index module are not even read, so an edit to one leaves the part as it is.
+    experimental: { lazyBarrel: true },
+    plugins: [...plugins, externalLoader, part.plugin],
+    transform: { target, define },
   })
   const { output } = await build.write({
-    dir: out,
+    dir: join(DIST, dir),
     intro: options.intro,
-    format,
+    format: extension === '.cjs' ? 'cjs' : 'esm',
     strict: true,
-    entryFileNames: `[name].${extension}`,
-    chunkFileNames: `[name]-[hash].${extension}`,
+    entryFileNames: `[name]${extension}`,
+    chunkFileNames: `[name]-[hash]${extension}`,
     codeSplitting,
     sourcemap: true,
     sourcemapExcludeSources: true,
     comments: false,
     minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
   })
-  const ids = output.flatMap((file) => file.moduleIds ?? [])
-  bundledIds.push(...ids)
-  return ids
-}
-
-/** grpc-js needs the loader only for services that no program offers. */
-function isExternal(id, importer) {
-  return EXTERNAL.test(id) || (id === '@grpc/proto-loader' && importer.includes('grpc-js'))
+  part.addBundle(dir, output)
 }

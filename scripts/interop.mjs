@@ -1,5 +1,5 @@
-/** `npm run interop -- --language go --case push`: sets the project up, compiles the driver and runs it. */
-import { compileTool, runNode, setUp } from './setup.mjs'
+/** `npm run interop -- --language go --case push`: sets the project up and runs a driver. */
+import { runNode, setUp, useCompileCache } from './setup.mjs'
 
 setUp()
 const DEFAULT_DRIVER = 'test/suites/interop/driver'
@@ -11,7 +11,6 @@ const DRIVERS = {
   '--mqtt': 'test/suites/interop/mqtt/driver',
   '--jms': 'test/suites/interop/jms/driver',
 }
-const drivers = [DEFAULT_DRIVER, ...Object.values(DRIVERS)]
-compileTool(drivers, ['src', 'harness', 'jepsen-like', 'test/suites/integration', ...drivers], 'dist-interop')
 const driver = Object.entries(DRIVERS).find(([flag]) => process.argv.includes(flag))?.[1] ?? DEFAULT_DRIVER
-process.exitCode = runNode([`dist-interop/${driver}/main.js`, ...process.argv.slice(2)])
+const variables = { NODE_COMPILE_CACHE: useCompileCache() }
+process.exitCode = runNode([`${driver}/main.ts`, ...process.argv.slice(2)], variables)

@@ -1,8 +1,9 @@
-/** `npm run jepsen -- --time 60 --seed 7`: sets the project up, compiles the runner and runs it. */
-import { compileTool, ROOT, setUp } from './setup.mjs'
+/** `npm run jepsen -- --time 60 --seed 7`: sets the project up and runs the chaos tests. */
+import { ROOT, setUp, useCompileCache } from './setup.mjs'
 
 setUp()
-compileTool(['jepsen-like', 'bench'], ['src', 'harness', 'bench', 'jepsen-like'], 'dist-jepsen')
+// Each run is a child process, which uses the cache too.
+process.env.NODE_COMPILE_CACHE = useCompileCache()
 process.chdir(ROOT)
 // Runs in this process, so that signals reach the runner.
-await import('../dist-jepsen/jepsen-like/main.js')
+await import('../jepsen-like/main.ts')

@@ -4,14 +4,10 @@
  * The project does not use StrykerJS. Its version 9 cannot check types with TypeScript 7, cannot
  * draw a sample, and adds 158 packages. The cost is that test/tools/mutate/worker.ts depends on two internals of vitest.
  */
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { compileTool, ROOT, setUp } from './setup.mjs'
+import { setUp, useCompileCache } from './setup.mjs'
 
 setUp()
-compileTool(['test/tools/mutate'], ['test/tools/mutate', 'jepsen-like/builds'], 'dist-mutate')
-const { main } = await import(
-  pathToFileURL(join(ROOT, 'dist-mutate', 'test', 'tools', 'mutate', 'run.js')).href
-)
+useCompileCache()
+const { main } = await import('../test/tools/mutate/run.ts')
 // A test process that was killed can leave handles of vitest open.
 process.exit(await main(process.argv.slice(2)))

@@ -1,5 +1,5 @@
 /**
- * Makes a clone runnable: installs the packages and compiles the sources. It skips steps whose inputs are unchanged and
+ * Makes a clone runnable: installs the packages and bundles the sources. It skips steps whose inputs are unchanged and
  * prints its progress. It uses only Node built-ins, because it runs before anything is installed.
  */
 import { spawnSync } from 'node:child_process'
@@ -13,7 +13,6 @@ import {
   renameSync,
   rmSync,
   statSync,
-  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { createRequire, enableCompileCache } from 'node:module'
@@ -30,22 +29,30 @@ const PACKAGES = 'node_modules'
 const STAGE = '.dledger-next-'
 /** The workspace that declares the libraries inside the bundles. */
 const BUNDLED = 'src/bundled/package.json'
-const TSC = join(ROOT, PACKAGES, 'typescript', 'bin', 'tsc')
+const OUT = 'dist'
 
-/** The scripts that run on the compiler's output, each followed by the modules that it imports, by their progress message. */
+/** The scripts that fill `OUT`, by their progress message. */
 const BUNDLERS = {
-  'joining the files of each program': [
-    'scripts/bundle.mjs',
-    'scripts/constant-imports.mjs',
-    'scripts/licenses.mjs',
-  ],
-  'bundling the console': ['scripts/bundle-console.mjs', 'scripts/licenses.mjs', 'scripts/render-manual.mjs'],
+  'bundling the programs': 'scripts/bundle.mjs',
+  'bundling the console': 'scripts/bundle-console.mjs',
 }
+
+/** The files that every part of the build depends on. */
+export const BUILD_SETTINGS = [
+  ...Object.values(BUNDLERS),
+  'scripts/build-part.mjs',
+  'scripts/constant-imports.mjs',
+  'scripts/declarations.mjs',
+  'scripts/licenses.mjs',
+  'scripts/render-manual.mjs',
+  'tsconfig.json',
+  'package-lock.json',
+]
 
 /** Installs and builds whatever is out of date. On failure, prints the error and exits. */
 export function setUp() {
   install()
-  compile('tsconfig.build.json', ['src'], 'dist', BUNDLERS, manualPages())
+  build(BUNDLERS, [...BUILD_SETTINGS, ...manualPages()])
 }
 
 /** Keeps the stripped and compiled modules of this process for the next run, and returns the directory of the cache. */
@@ -64,49 +71,17 @@ export function manualPages() {
 }
 
 /**
- * Compiles `folders` to `out` with `config` and runs `bundlers` on the result, unless `out` is up to date. Checking the
- * types would take most of the time, so that is left to `npm run types`.
+ * Replaces `OUT` with a directory that `bundlers` fill, unless `OUT` was built from the same `src` and `otherInputs`.
+ * Checking the types would take most of the time, so that is left to `npm run types`.
  */
-export function compile(config, folders, out, bundlers = {}, otherInputs = []) {
-  const inputs = [...folders.flatMap(sourcesBelow), config, ...Object.values(bundlers).flat(), ...otherInputs]
-  build(out, inputs, (next) => {
-    const args = [TSC, '-p', config, '--noCheck', '--outDir', next]
-    run(`compiling ${folders.join(' and ')} to ${out}`, args, () => remove(next))
-    for (const [what, [script]] of Object.entries(bundlers)) run(what, [script, next], () => remove(next))
-  })
-}
-
-/**
- * Compiles a development tool to `out`, unless `out` is up to date: the files that `include` names and all that they
- * import, which must lie in `folders`. Types are not checked, so a type error in a test cannot stop a tool.
- */
-export function compileTool(include, folders, out) {
-  build(out, [...folders.flatMap(sourcesBelow), join('scripts', 'setup.mjs')], (next) => {
-    const config = {
-      extends: '../tsconfig.json',
-      compilerOptions: { noEmit: false, noCheck: true, rootDir: '..', outDir: '.', sourceMap: true },
-      include: include.map((path) => `../${path}`),
-      exclude: ['../**/*.test.ts'],
-    }
-    mkdirSync(join(ROOT, next), { recursive: true })
-    writeFileSync(join(ROOT, next, 'tsconfig.json'), JSON.stringify(config))
-    run(`compiling ${include.join(' and ')} to ${out}`, [TSC, '-p', next], () => remove(next))
-  })
-}
-
-/** Replaces `out` with the directory that `emit` fills, unless `out` was built from the same `inputs`. */
-function build(out, inputs, emit) {
-  const mark = join(ROOT, out, '.dledger-build')
-  const wanted = hashOf([...inputs, 'tsconfig.json', 'package-lock.json'])
+export function build(bundlers, otherInputs) {
+  const mark = join(ROOT, OUT, '.dledger-build')
+  const wanted = hashOf([...sourcesBelow('src'), ...otherInputs])
   if (textOf(mark) === wanted) return
-  const next = `${out}-next-${process.pid}`
-  emit(next)
-  // The code expects the .proto files and package.json beside its `src` directory.
-  if (existsSync(join(ROOT, next, 'src'))) {
-    for (const name of ['proto', 'package.json']) symlinkSync(join('..', name), join(ROOT, next, name))
-  }
+  const next = `${OUT}-next-${process.pid}`
+  for (const [what, script] of Object.entries(bundlers)) run(what, [script, next, OUT], () => remove(next))
   writeFileSync(join(ROOT, next, '.dledger-build'), wanted)
-  replace(out, next, () => textOf(mark) === wanted)
+  replace(OUT, next, () => textOf(mark) === wanted)
 }
 
 /**
@@ -260,7 +235,8 @@ function sourcesBelow(folder) {
     .sort()
 }
 
-function hashOf(files) {
+/** The hash of the names and contents of `files`, which are relative to `ROOT`. */
+export function hashOf(files) {
   const hash = createHash('sha256')
   for (const file of files) hash.update(`\n${file}\n`).update(readFileSync(join(ROOT, file)))
   return hash.digest('hex')

@@ -1,4 +1,7 @@
 /** The two client libraries, each used as its manual shows. */
+import { createRequire } from 'node:module'
+import type * as dledger from '../../src/client/index.ts'
+
 export const TOPIC = 'events'
 export const GROUP = 'workers'
 
@@ -16,7 +19,8 @@ const HELD_MAX = 256
 /** Each imports its library, so that a process has only one of them in memory. */
 export const LIBRARIES: Readonly<Record<string, (address: string, topic: string) => Promise<Library>>> = {
   async dledger(address, topic) {
-    const { connect } = await import('../../src/client/index.ts')
+    // Applications get the bundle, whose classes are faster than those that Node strips of their types.
+    const { connect } = createRequire(import.meta.url)('dledger') as typeof dledger
     const client = await connect({ endpoints: address })
     return {
       send: (body) => client.send(topic, { body }),

@@ -1,4 +1,4 @@
-/** The application of the benchmark `client`: `program.js LIBRARY ADDRESS TOPIC ROW WARM SECONDS`. It prints a `Turn` as JSON. */
+/** The application of the benchmark `client`: `program.ts LIBRARY ADDRESS TOPIC ROW WARM SECONDS`. It prints a `Turn` as JSON. */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Library, LIBRARIES } from './libraries.ts'

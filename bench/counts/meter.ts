@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { Session } from 'node:inspector'
 import { GCProfiler, getHeapStatistics } from 'node:v8'
-import { sum } from '../report.ts'
+import { sum } from '../support/report.ts'
 import type { Counts } from './record.ts'
 
 export interface Reading {

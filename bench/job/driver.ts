@@ -2,10 +2,10 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { killHard, track } from '../../harness/processes.ts'
-import { benchProgram } from '../children.ts'
-import { cpuMicros } from '../cpu.ts'
-import { PeakMemory } from '../peak-memory.ts'
-import { short, sum } from '../report.ts'
+import { benchProgram } from '../support/children.ts'
+import { cpuMicros } from '../meters/cpu.ts'
+import { PeakMemory } from '../meters/peak-memory.ts'
+import { short, sum } from '../support/report.ts'
 import { isTimed, type Job, LAG_MAX, type Outcome, type Route, type StockRoute, type Turn } from './turn.ts'
 
 const HANG_SECONDS = 90

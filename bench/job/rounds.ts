@@ -1,6 +1,6 @@
 /** Runs one job on several contenders in turns, and prints the medians. */
-import { median, printTable, short, sum } from '../report.ts'
-import { interleave, ratiosOf, spreadOf } from '../rounds.ts'
+import { median, printTable, short, sum } from '../support/report.ts'
+import { interleave, ratiosOf, spreadOf } from '../support/rounds.ts'
 import type { Contender, JobRound } from './driver.ts'
 import { isTimed, type Job } from './turn.ts'
 

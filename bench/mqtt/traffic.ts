@@ -1,7 +1,7 @@
 /** QoS 1 publishes of 1 KiB, and persistent subscribers of one filter that each get all of them. */
 import { randomUUID } from 'node:crypto'
 import { sleep } from '../../harness/wait.ts'
-import { median } from '../report.ts'
+import { median } from '../support/report.ts'
 import { MqttConnection, publishPacket } from './connection.ts'
 
 const PAYLOAD = Buffer.alloc(1024, 'x')

@@ -7,7 +7,7 @@ import { startJava } from '../../harness/java.ts'
 import { serverPort } from '../../harness/ports.ts'
 import { eventually } from '../../harness/wait.ts'
 import type { Subject } from '../classic/subject.ts'
-import { runLoad } from '../run-load.ts'
+import { runLoad } from '../load/run-load.ts'
 
 const TOPIC = 'bench'
 export const JVM = ['-Xms1g', '-Xmx1g', '-XX:MaxDirectMemorySize=2g', '-XX:+UseG1GC']

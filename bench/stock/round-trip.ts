@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { runTool } from '../../harness/java.ts'
 import { killHard, projectFolder, track } from '../../harness/processes.ts'
-import { median } from '../report.ts'
+import { median } from '../support/report.ts'
 
 const DEVICE = 'delay'
 /** Loopback's default of 65,536 is above the largest MTU of a TUN device. */

@@ -27,12 +27,13 @@ import { compileAt, copySources, mutated, type SourceEdit } from './sources.ts'
 const UPGRADE = 'rolling-upgrade'
 const FOLDERS = ['bin', 'proto']
 const NPM_FILES = ['package.json', 'package-lock.json']
-const CACHE = 'dist-releases'
+const CACHE = '.builds/releases'
 const BUNDLER = 'scripts/bundle.mjs'
-const EMIT_ONLY = ['--noCheck', '--sourceMap', 'false']
+/** Only the commits that compile `src` before they bundle it have this file. Their programs also run without bundles. */
+const COMPILER_CONFIG = 'tsconfig.build.json'
 
 /**
- * The directory of the build of a commit, branch or tag, which is compiled on first use. Concurrent callers are safe,
+ * The directory of the build of a commit, branch or tag, which is built on first use. Concurrent callers are safe,
  * because a build gets its final name only when it is complete. Throws if the git history lacks the commit.
  */
 export function releaseBuild(commit: string): string {
@@ -45,8 +46,8 @@ export function releaseBuild(commit: string): string {
  */
 export function releasePackage(commit: string): string {
   return cachedBuild(commit, '-package', (root, folder, hash) => {
-    buildCommit(root, folder, hash, ['scripts', 'README.md', 'docs', 'examples'])
-    execFileSync(process.execPath, [join(folder, BUNDLER), join(folder, 'dist')])
+    buildCommit(root, folder, hash, ['README.md', 'docs', 'examples'])
+    if (existsSync(join(folder, COMPILER_CONFIG))) bundle(folder, folder)
   })
 }
 
@@ -70,7 +71,7 @@ function cachedBuild(commit: string, suffix: string, build: typeof buildCommit):
   return folder
 }
 
-/** Builds the sources at `root` with all these bugs applied. Throws with the compiler's output on failure. */
+/** Builds the sources at `root` with all these bugs applied. Throws with the bundler's output on failure. */
 export function buildBroken(root: string, folder: string, bugs: readonly SourceEdit[]): void {
   mkdirSync(folder, { recursive: true })
   copySources(root, folder)
@@ -80,9 +81,7 @@ export function buildBroken(root: string, folder: string, bugs: readonly SourceE
     writeFileSync(file, mutated(readFileSync(file, 'utf8'), bug))
   }
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
-  compile(root, folder)
-  // The control run uses bundles, and members start much more slowly without them.
-  execFileSync(process.execPath, [join(root, BUNDLER), join(folder, 'dist')])
+  bundle(root, folder)
 }
 
 /** Defaults `upgradeFrom` to the last release if the faults include a rolling upgrade and git has that commit. */
@@ -96,18 +95,24 @@ export function withOlder(options: RunOptions, root: string): RunOptions {
 
 /** Builds a commit, branch or tag of the repository with its own packages. */
 function buildCommit(root: string, folder: string, commit: string, extras: readonly string[] = []): void {
-  const names = ['src', 'tsconfig.json', 'tsconfig.build.json', ...NPM_FILES, ...FOLDERS, ...extras]
+  const names = ['src', 'scripts', 'tsconfig*.json', ...NPM_FILES, ...FOLDERS, ...extras]
   const archive = join(folder, 'sources.tar')
   git(root, 'archive', '-o', archive, commit, ...names)
   execFileSync('tar', ['-xf', archive, '-C', folder])
   rmSync(archive)
   installPackages(folder)
-  compile(root, folder)
+  if (existsSync(join(folder, COMPILER_CONFIG))) compile(root, folder)
+  else bundle(folder, folder)
 }
 
 function compile(root: string, folder: string): void {
-  const said = compileAt(root, folder, EMIT_ONLY)
+  const said = compileAt(root, folder, ['-p', COMPILER_CONFIG, '--noCheck', '--sourceMap', 'false'])
   if (said !== '') throw new Error(`the build in ${folder} does not compile: ${said}`)
+}
+
+/** Bundles the sources in `folder` with the bundler of the project at `root`. */
+function bundle(root: string, folder: string): void {
+  execFileSync(process.execPath, [join(root, BUNDLER), join(folder, 'dist')])
 }
 
 function git(root: string, ...args: readonly string[]): string {

@@ -1,4 +1,4 @@
-/** Copies, edits and compiles the project's sources in another directory, for broken builds and mutants. */
+/** Copies, edits and type-checks the project's sources in another directory, for broken builds and mutants. */
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -28,7 +28,7 @@ export function editsAnyOf(edits: readonly SourceEdit[], files: string): boolean
 
 /** Copies the sources and compiler configuration at `root` to the directory `place`. */
 export function copySources(root: string, place: string): void {
-  for (const name of ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json']) {
+  for (const name of ['src', 'tsconfig.json', 'package.json']) {
     cpSync(join(root, name), join(place, name), { recursive: true })
   }
 }
@@ -44,14 +44,14 @@ export function checkTypes(root: string, additions: ReadonlyMap<string, string>)
   symlinkSync(join(root, 'node_modules'), join(place.path, 'node_modules'), 'junction')
   for (const [path, text] of additions) writeFileSync(join(place.path, path), text)
   const config = { extends: './tsconfig.json', include: [], files: [...additions.keys()] }
-  writeFileSync(join(place.path, 'tsconfig.build.json'), JSON.stringify(config))
-  return compileAt(root, place.path, [])
+  writeFileSync(join(place.path, 'additions.json'), JSON.stringify(config))
+  return compileAt(root, place.path, ['-p', 'additions.json'])
 }
 
-/** Compiles the sources at `place` with the compiler at `root`. Returns its errors, or '' on success. */
+/** Runs the compiler of `root` in the directory `place`. Returns its errors, or '' on success. */
 export function compileAt(root: string, place: string, flags: readonly string[]): string {
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
-  const args = [tsc, ...flags, '--pretty', 'false', '-p', join(place, 'tsconfig.build.json')]
+  const args = [tsc, ...flags, '--pretty', 'false']
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: place, encoding: 'utf8' })
   return status === 0 ? '' : `${stdout}${stderr}`.trim() || `the compiler ended with ${status}`
 }

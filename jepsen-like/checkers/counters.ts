@@ -6,7 +6,7 @@ import { messageOf } from '../../src/base/errors.ts'
 import type { HistoryEvent } from '../history.ts'
 import { type Judgement, worstVerdict } from '../verdict.ts'
 
-const PROGRAM = join(projectFolder(), 'dist-porcupine', 'porcupine')
+const PROGRAM = join(projectFolder(), '.builds', 'porcupine')
 
 /** The input of porcupine/main.go. Event numbers serve as times, because one process records all events in order. */
 interface CounterOperation {

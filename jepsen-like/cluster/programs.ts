@@ -20,7 +20,7 @@ export class Programs {
   }
 
   nodeOptionsOf(id: number): readonly string[] {
-    const clock = new URL('./clock-shift.js', import.meta.url)
+    const clock = new URL('./clock-shift.mjs', import.meta.url)
     clock.searchParams.set('file', this.#clockFile(id))
     return ['--import', clock.href]
   }

@@ -3,7 +3,7 @@
  * program, which delays or drops each frame. It reads the link settings from a file of lines
  * `FROM TO DELAY_MS JITTER_MS LOSS_PERCENT`, where FROM and TO are addresses. The last line for a pair wins.
  *
- *   node user-switch.js HOST PORT FILE
+ *   node user-switch.ts HOST PORT FILE
  */
 import { createSocket } from 'node:dgram'
 import { readFileSync, statSync } from 'node:fs'

@@ -2,7 +2,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { type Failure, type Outcome, reasonOf, UNKNOWN_CODE } from '../outcome.ts'
 import { readSummary } from '../report/summary.ts'
 
@@ -35,7 +34,7 @@ export async function runOne(folder: string, plan: Plan): Promise<Ended> {
   const own = join(folder, plan.name)
   mkdirSync(own, { recursive: true })
   const output = openSync(join(own, OUTPUT_FILE), 'w')
-  const main = fileURLToPath(new URL('../main.js', import.meta.url))
+  const main = join(import.meta.dirname, '..', 'main.ts')
   const started = performance.now()
   const child = spawn(process.execPath, [main, ...plan.args, '--folder', own], {
     stdio: ['ignore', output, output],

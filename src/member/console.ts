@@ -9,7 +9,7 @@ import { ownHostNames } from '../config/host-names.ts'
 import type { AccessSetup } from './access.ts'
 import type { MemberTls } from './own-certificate.ts'
 
-/** The relative path is the same from `src/member`, `dist/member` and the bundles in `dist/cli`. */
+/** The relative path is the same from `src/member` and from the bundles in `dist/cli`. */
 const FILES_DIRECTORY = fileURLToPath(new URL('../../dist/console/browser', import.meta.url))
 
 /** The parts of a member process that survive a reopening of the member. */

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import type * as protoLoader from '@grpc/proto-loader'
 import { broken } from '../base/assert.ts'
 
-/** The directory of the .proto files. The relative path is the same from `src/rpc` and from `dist/rpc`. */
+/** The directory of the .proto files. The relative path is the same from `src/rpc` and from the bundles in `dist/cli`. */
 export const PROTO_FOLDER = fileURLToPath(new URL('../../proto', import.meta.url))
 
 /** The files that define the services of each package. */

@@ -6,7 +6,7 @@ import { filesBelow, textOf } from '../support/tree.ts'
 test('no files of harness, jepsen-like and bench form an import cycle', () => {
   const files = filesBelow(['harness', 'jepsen-like', 'bench']).filter((path) => path.endsWith('.ts'))
   const graph: Graph = new Map(files.map((file) => [file, new Set(relativeImportsOf(file))]))
-  expect(files).toEqual(expect.arrayContaining(['jepsen-like/options.ts', 'bench/children.ts']))
+  expect(files).toEqual(expect.arrayContaining(['jepsen-like/options.ts', 'bench/support/children.ts']))
   expect(cycles(graph)).toEqual([])
 })
 

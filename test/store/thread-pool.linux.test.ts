@@ -8,11 +8,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
-const DIST = join(import.meta.dirname, '..', '..', 'dist')
+const SOURCE = join(import.meta.dirname, '..', '..', 'src')
 
 const PROGRAM = `
-const { NodeDisk } = await import(${JSON.stringify(join(DIST, 'store/node-disk.js'))})
-const { LevelKv } = await import(${JSON.stringify(join(DIST, 'store/level-kv.js'))})
+const { NodeDisk } = await import(${JSON.stringify(join(SOURCE, 'store/node-disk.ts'))})
+const { LevelKv } = await import(${JSON.stringify(join(SOURCE, 'store/level-kv.ts'))})
 const folder = process.argv[1]
 const disk = new NodeDisk(folder)
 const pipe = await disk.open('pipe', { create: false })
@@ -57,7 +57,7 @@ test('a write and its sync are done while every place for reads is taken and the
 })
 
 test('the program gives the pool more threads than all readers take', () => {
-  const program = readFileSync(join(DIST, '..', 'bin', 'dledger.cjs'), 'utf8')
+  const program = readFileSync(join(SOURCE, '..', 'bin', 'dledger.cjs'), 'utf8')
   const threads = Number(/UV_THREADPOOL_SIZE \|\| '(\d+)'/.exec(program)?.[1])
   expect(threads).toBeGreaterThan(8)
 })

@@ -3,12 +3,11 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-/** `npm run generate` runs a compiled copy of this file from `dist-reference`. */
-const ROOT = fileURLToPath(new URL('../../', import.meta.url)).replace(/dist-reference\/$/, '')
+const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const LEFT_OUT: ReadonlySet<string> = new Set([
   'node_modules',
   'dist',
-  'dist-bench',
+  '.builds',
   '.git',
   '.dledger',
   'coverage',

@@ -40,7 +40,7 @@ export class ReplicaProcess {
 
   start(): void {
     const log = openSync(this.#logFile, 'a')
-    const program = new URL('./replica-main.js', import.meta.url)
+    const program = new URL('./replica-main.ts', import.meta.url)
     const child = track(fork(program, [JSON.stringify(this.setting)], { stdio: ['ignore', log, log, 'ipc'] }))
     closeSync(log)
     this.#child = child

@@ -4,7 +4,7 @@
  *
  * `node:http2`, on which `@grpc/grpc-js` runs, creates a stream object and header strings for every call. This
  * transport stays the default only while a broker group sends at least 1.5 times as fast on it as on the other one
- * (bench/transports.ts). One contract test runs on both transports (test/rpc/transport-contract.slow.test.ts).
+ * (bench/transports/transports.ts). One contract test runs on both transports (test/rpc/transport-contract.slow.test.ts).
  */
 import { Turns } from '../../base/turns.ts'
 import { DeadlineSweep } from './deadline-sweep.ts'

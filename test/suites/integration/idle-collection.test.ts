@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { projectFolder } from '../../../harness/processes.ts'
 
-const MODULE = pathToFileURL(join(projectFolder(), 'dist/member/memory/process-memory.js'))
+const MODULE = pathToFileURL(join(projectFolder(), 'src/member/memory/process-memory.ts'))
 const FLAGS = ['--allow-natives-syntax', '--no-memory-reducer', '--input-type=module']
 /** Optimizes a function for objects that then die. Once garbage has been freed, prints whether it is still optimized. */
 const SCRIPT = `

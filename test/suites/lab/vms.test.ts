@@ -1,9 +1,5 @@
 /** Follows the manual on hosts that run systemd. The scenarios share one group, and each leaves it healthy. */
-import { execFile } from 'node:child_process'
-import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
-import { CHECKOUT } from '../integration/package/installed-package.ts'
 import { blocksUnder } from '../integration/machines/manual.ts'
 import { CHECKOUT_PATH, Lab, SERVERS } from './lab.ts'
 
@@ -16,7 +12,6 @@ const WAIT = { timeout: 180_000, interval: 1_000 }
 const HEALTHY = 'dledger-cli status --wait healthy --timeout 3m'
 const [PROFILE = ''] = blocksUnder(GUIDE, '3. Check the group')
 
-const execute = promisify(execFile)
 const lab = new Lab()
 
 /** Runs commands as the operator does, on the workstation. */
@@ -81,12 +76,8 @@ test('the installed scripts find the leader, spare ssh, and heal by their timers
 })
 
 test('the chaos tests take the directory of init', async () => {
-  await execute(process.execPath, [join(CHECKOUT, 'scripts', 'jepsen.mjs'), '--list'])
   const options = '--nodes conf --once --time 5 --rate 20 --nemesis isolate-leader --ci --seed 1'
-  const output = await lab.run(
-    'workstation',
-    `node ${CHECKOUT_PATH}/dist-jepsen/jepsen-like/main.js ${options}`,
-  )
+  const output = await lab.run('workstation', `node ${CHECKOUT_PATH}/jepsen-like/main.ts ${options}`)
   expect(output).toMatch(/^ {2}isolate-leader +1 times/m)
   expect(output).toMatch(/^verdict: true$/m)
   expect(await faultRules()).toEqual([])

@@ -1,5 +1,5 @@
 /** The runner of `npm run jepsen` from outside: without root, against a group that it did not start, and its slow ways. */
-import { execFile, execFileSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -117,11 +117,10 @@ async function passes(from: Probe, to: Probe): Promise<void> {
 }
 
 possible('a slow member is late and a flaky one loses packets, one way only, until heal', async () => {
-  execFileSync(process.execPath, [RUNNER, '--list'])
   const spaces = makeNamespaces(3)
   const nodes = join(folder, 'nodes')
   writeFileSync(nodes, spaces.nodesText)
-  const program = join(projectFolder(), 'dist-jepsen', 'jepsen-like', 'cluster', 'user-switch.js')
+  const program = join(projectFolder(), 'jepsen-like', 'cluster', 'user-switch.ts')
   const line = [program, spaces.clientHost, String(SWITCH_PORT), `${nodes}.shapes`]
   startLogged(line, join(folder, 'switch.log'), spaces.clientPrefix)
   const [slow, flaky, third] = (await Promise.all(spaces.members.map(startProbe))) as [Probe, Probe, Probe]

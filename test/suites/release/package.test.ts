@@ -108,8 +108,8 @@ describe('an installed package', () => {
     const missing = bundles.flatMap((path) => {
       const file = join(fromTarball.root, path)
       const text = readFileSync(file, 'utf8')
-      // The bundler heads each module with its path. The compiler's own output is never loaded.
-      const names = /^\/\/(?:#region)? \S+\.js$/m.test(text) ? [...text.matchAll(loads)] : []
+      // The bundler heads each module with its path. The other files load no library.
+      const names = /^\/\/(?:#region)? \S+\.[jt]s$/m.test(text) ? [...text.matchAll(loads)] : []
       return names.flatMap(([, name = '']) => (resolves(file, name) ? [] : [`${path}: ${name}`]))
     })
     expect(missing).toEqual([])

@@ -19,7 +19,7 @@ const SIZES = { ...SMALL_WINDOWS, bulkStepCostMax: 24 }
 
 test('at the level of the last release, its state machine and this one have the same digest after every entry', () => {
   const { commit, level } = LAST_RELEASE
-  const module = join(releaseBuild(commit), 'dist/broker/machine/machine.js')
+  const module = join(releaseBuild(commit), 'src/broker/machine/machine.ts')
   const released = createRequire(import.meta.url)(module) as { BrokerMachine: typeof BrokerMachine }
   const differences = Array.from({ length: SEEDS }, (_, seed) =>
     firstDifference(released.BrokerMachine.withWindows(SIZES), level, seed),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { tcpBytesIn } from '../../../bench/io-counters.ts'
-import { ratiosOf, spreadOf } from '../../../bench/rounds.ts'
+import { tcpBytesIn } from '../../../bench/meters/io-counters.ts'
+import { ratiosOf, spreadOf } from '../../../bench/support/rounds.ts'
 
 test('a ratio compares the runs of one round, so a drift between rounds cancels out', () => {
   expect(spreadOf(ratiosOf([11, 24, 40], [10, 20, 40]))).toBe('1.10 (1.00 to 1.20)')

@@ -6,10 +6,10 @@ import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 
 const ROOT = join(import.meta.dirname, '..', '..', '..')
-/** Writes two files with a pause between them, as a compiler does. */
-const COMPILER = `
+/** Writes two files with a pause between them, as a bundler does. */
+const BUNDLER = `
 const { mkdirSync, writeFileSync } = require('node:fs')
-const out = process.argv.at(-1)
+const out = process.argv[2]
 mkdirSync(out)
 writeFileSync(out + '/a.js', '')
 setTimeout(() => { mkdirSync(out + '/b', { recursive: true }); writeFileSync(out + '/b/b.js', '') }, 100 * Math.random())
@@ -46,10 +46,10 @@ function project() {
     writeFileSync(join(root, name), text)
   }
   for (const name of ['scripts/setup.mjs', 'bin/node-version.cjs']) cpSync(join(ROOT, name), join(root, name))
-  for (const name of ['package.json', 'package-lock.json', 'tsconfig.json']) add(name, '{}')
+  for (const name of ['package.json', 'package-lock.json']) add(name, '{}')
   add('src/a.ts', '')
-  add('node_modules/typescript/bin/tsc', COMPILER)
-  const program = `import('${root}/scripts/setup.mjs').then((setup) => setup.compile('tsconfig.json', ['src'], 'dist'))`
+  add('bundler.cjs', BUNDLER)
+  const program = `import('${root}/scripts/setup.mjs').then((setup) => setup.build({ bundling: 'bundler.cjs' }, []))`
   return { root, add, program }
 }
 
@@ -103,7 +103,7 @@ test('a package for another platform that npm has recorded causes no installatio
   const recorded = { 'node_modules/other': { ...other, ideallyInert: true } }
   add('node_modules/.package-lock.json', JSON.stringify({ packages: recorded }))
   expect(await install()).toEqual([0, null])
-  expect(installed()).toEqual(['.package-lock.json', 'typescript'])
+  expect(installed()).toEqual(['.package-lock.json'])
 })
 
 test('programs that are started at the same time after a change all find the whole build', async () => {
@@ -121,7 +121,7 @@ test('programs that are started at the same time after a change all find the who
 
 test('a change to any kind of source file of the console causes a build', () => {
   const { add, program } = project()
-  const builds = (): boolean => spawnSync(process.execPath, ['-e', program]).stderr.includes('compiling')
+  const builds = (): boolean => spawnSync(process.execPath, ['-e', program]).stderr.includes('bundling')
   expect([builds(), builds()]).toEqual([true, false])
   for (const name of ['page.tsx', 'page.css', 'index.html', 'favicon.svg', 'tsconfig.json']) {
     add(`src/console/browser/${name}`, '')

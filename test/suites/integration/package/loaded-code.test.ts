@@ -26,7 +26,7 @@ const SHARED_PACKAGES = [
 ]
 /** The other commands, the console, MQTT and AMQP connections, and the parts of zod that nothing uses. */
 const UNNEEDED =
-  /(dev|init|cert)-command\.js$|mqtt\/(codec|session)\/|amqp\/(codec|endpoint)\/|(mqtt|amqp)\/listeners\.js$|console\/server\/views\/|zod\/v4\/locales\/(?!en\.js)/
+  /(dev|init|cert)-command\.ts$|mqtt\/(codec|session)\/|amqp\/(codec|endpoint)\/|(mqtt|amqp)\/listeners\.ts$|console\/server\/views\/|zod\/v4\/locales\/(?!en\.js)/
 
 /** A preloaded module that records the URLs of all scripts, the .proto files, and the last argument of each child. */
 const PROBE = `const seen = { protos: [], children: [] }
@@ -81,7 +81,7 @@ async function run(program: string, args: readonly string[]) {
 }
 
 function sourcesOf(bundle: string): string[] {
-  return readFileSync(bundle, 'utf8').match(/(?<=^\/\/(?:#region)? )\S+\.js$/gm) ?? []
+  return readFileSync(bundle, 'utf8').match(/(?<=^\/\/(?:#region)? )\S+\.[jt]s$/gm) ?? []
 }
 
 /** The direct dependencies that are loaded but not `allowed`. */
@@ -101,7 +101,7 @@ test('an idle member loads only what it needs', async () => {
   onTestFinished(() => group.close())
   await group.member(1).signal('SIGTERM')
   const files = loaded()
-  expect(files).toContainEqual(expect.stringMatching(/member\/start-member\.js$/))
+  expect(files).toContainEqual(expect.stringMatching(/member\/start-member\.ts$/))
   expect(files.filter((file) => UNNEEDED.test(file))).toEqual([])
   expect(otherDependencies(files, [...SHARED_PACKAGES, 'level'])).toEqual([])
   expect(unbundled()).toEqual([])
@@ -119,8 +119,8 @@ test('an idle name server loads only what it needs', async () => {
   await eventually(() => expect(readFileSync(logFile, 'utf8')).toContain('boot success'), START_MS_MAX)
   await sendSignal(server, 'SIGTERM')
   const files = loaded()
-  expect(files).toContainEqual(expect.stringMatching(/namesrv\/server\.js$/))
-  expect(files.filter((file) => UNNEEDED.test(file) || file.endsWith('member/start-member.js'))).toEqual([])
+  expect(files).toContainEqual(expect.stringMatching(/namesrv\/server\.ts$/))
+  expect(files.filter((file) => UNNEEDED.test(file) || file.endsWith('member/start-member.ts'))).toEqual([])
   expect(otherDependencies(files, SHARED_PACKAGES)).toEqual([])
 })
 
@@ -150,7 +150,7 @@ describe('a command', () => {
     const line = ['--timeout', '60s', name, ...args.split(' '), '-e', group.endpoints.join()]
     const { stderr, loaded, scripts, unbundled, names } = await run(cliProgram(), line)
     expect(stderr).not.toContain('(node:')
-    expect(loaded()).toContainEqual(expect.stringContaining(`/${name}-command.js`))
+    expect(loaded()).toContainEqual(expect.stringContaining(`/${name}-command.ts`))
     expect(
       otherDependencies(loaded(), [
         '@exodus/bytes',

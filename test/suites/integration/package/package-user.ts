@@ -13,7 +13,8 @@ const exec = promisify(execFile)
 const RUN_MS_MAX = 60_000
 const BLOCK_BYTES = 4_096
 /** What .gitignore names, and the large directories that the build does not read. */
-const NOT_CLONED = /^(?:\.git|\.dledger|\.interop|node_modules|dist(?:-.*)?|coverage|.*-runs|test|bench)$/
+const NOT_CLONED =
+  /^(?:\.git|\.builds|\.dledger|\.interop|node_modules|dist(?:-.*)?|coverage|.*-runs|test|bench)$/
 export const CHECKOUT_COMMAND = /npm run cli|npm start|node bin\//
 
 /** A user's program. The expected error proves that the types are not `any`. */

@@ -248,7 +248,7 @@ describe('one group', () => {
     const { endpoint } = await group.healthy()
     const run = promisify(execFile)
     await run(process.execPath, ['node_modules/typescript/bin/tsc', '-p', 'examples'], { cwd: PROJECT })
-    const { stdout } = await run(process.execPath, ['dist-examples/ledger.js', endpoint], { cwd: PROJECT })
+    const { stdout } = await run(process.execPath, ['examples/ledger.ts', endpoint], { cwd: PROJECT })
     expect(stdout).toContain('appended at 9\n')
     expect(stdout).toContain('10 detail of event 5\n')
   })

@@ -40,7 +40,7 @@ export interface Language extends Program {
   readonly env: (logs: string, caPath: string) => Readonly<Record<string, string>>
 }
 
-/** Repository folder of the programs; the compiled driver runs below `dist-interop`. */
+/** The folder of the programs. */
 const SOURCES = join(process.cwd(), 'test', 'suites', 'interop')
 /** Where programs are built: kept between runs, known to nobody else. */
 const BUILDS = join(process.cwd(), '.interop')

@@ -112,7 +112,7 @@ async function runRow(plan: RowPlan): Promise<RowResult> {
   const logFile = join(plan.folder, 'row.log')
   const log = openSync(logFile, 'a')
   const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc']
-  const script = fileURLToPath(new URL('run-row.js', import.meta.url))
+  const script = fileURLToPath(new URL('run-row.ts', import.meta.url))
   const child = spawn('unshare', [...namespaces, process.execPath, script, JSON.stringify(plan)], {
     stdio: ['ignore', 'pipe', log],
     timeout: ROW_MS_MAX,

@@ -1,7 +1,0 @@
-/** dledger beside its peers: with `--stock` under stock clients, or with `--job` under load generators. */
-if (process.argv.includes('--stock')) await import('./compare/stock.ts')
-else if (process.argv.includes('--job')) await import('./compare/job.ts')
-else {
-  console.error('compare needs --stock or --job')
-  process.exit(2)
-}
