@@ -24,14 +24,6 @@ test('a deletion or a reset in progress postpones the transfer of retries, and f
   expectReached(await runOne('directed', 299), 'committed: requeue', 'committed: bulkStep')
 })
 
-test('a consumer that a pause has refused is not called absent just after the pause', async () => {
-  expectReached(
-    await runOne('diagnosis', 49),
-    'reached: cause paused judged',
-    'reached: cause refused judged',
-  )
-})
-
 test('a broker group that has just returned does not copy back a consumer group during its deletion', async () => {
   expectReached(await runOne('keeping', 4859), 'fault: outage of a second group', 'committed: deleteGroup')
 })

@@ -34,8 +34,12 @@ export interface ServiceVerdict extends Omit<NodeVerdict, 'settings'> {
   readonly settings: ServiceSettings
 }
 
-/** Runs a seed. Never rejects: any error becomes the verdict's `failure`. */
-export async function runServiceSeed(settings: ServiceSettings, keepLines = 0): Promise<ServiceVerdict> {
+/** Runs a seed, or a `script` in its place. Never rejects: any error becomes the verdict's `failure`. */
+export async function runServiceSeed(
+  settings: ServiceSettings,
+  keepLines = 0,
+  script?: (cluster: Cluster) => Promise<void>,
+): Promise<ServiceVerdict> {
   using _crypto = seedCrypto(settings.seed + 77)
   const trace = new Trace(keepLines)
   const cluster = new Cluster(settings, trace)
@@ -45,7 +49,7 @@ export async function runServiceSeed(settings: ServiceSettings, keepLines = 0): 
   process.on('unhandledRejection', unhandled)
   const stopWatchingDefects = onDefect(unhandled)
   try {
-    cluster.spawn(run(cluster, progress))
+    cluster.spawn(script?.(cluster).then(() => void (progress.isDone = true)) ?? run(cluster, progress))
     while (!progress.isDone) {
       assert(cluster.nowMs < RUN_LIMIT_MS, 'a run ends')
       await cluster.scheduler.runTo(cluster.scheduler.now + 1_000_000)

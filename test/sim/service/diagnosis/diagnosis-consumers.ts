@@ -59,18 +59,20 @@ export const CONSUMERS: Readonly<Record<Protocol, (run: Run) => Promise<void>>> 
   lite: receiveLiteTopics,
 }
 
-/** Reports a batch, and takes the time of its handler. The caller then acknowledges the batch. */
-async function handle({ oracle, application, handlerMs }: Run, keys: readonly string[]): Promise<void> {
+/** Reports a batch, and takes the time of its handler. The caller acknowledges the batch, and calls the result if that succeeds. */
+async function handle({ oracle, application, handlerMs }: Run, keys: readonly string[]): Promise<() => void> {
   const finish = oracle.delivered(keys)
   if (keys.length > 0) await application.process.sleep(handlerMs)
-  finish()
+  return finish()
 }
 
-function runHandlers(run: Run): Promise<void> {
+async function runHandlers(run: Run): Promise<void> {
   const { topic, name: group } = run.oracle.subject
-  return run.application.client
+  const confirmations: (() => void)[] = []
+  await run.application.client
     .consumer({ topic, group })
-    .run(({ body }) => handle(run, keysIn(body)), { signal: run.stop })
+    .run(async ({ body }) => void confirmations.push(await handle(run, keysIn(body))), { signal: run.stop })
+  for (const confirm of confirmations) confirm()
 }
 
 async function receiveSingly(run: Run): Promise<void> {
@@ -83,10 +85,11 @@ async function receiveSingly(run: Run): Promise<void> {
       'FORBIDDEN',
     )
     if (batch === undefined) await application.process.sleep(RETRY_MS)
-    await handle(run, batch?.flatMap(({ body }) => keysIn(body)) ?? [])
-    await Promise.all(
-      (batch ?? []).map((one) => application.attempt(() => one.ack(), 'INVALID_RECEIPT_HANDLE')),
+    const confirm = await handle(run, batch?.flatMap(({ body }) => keysIn(body)) ?? [])
+    const acks = (batch ?? []).map((one) =>
+      application.attempt(() => one.ack().then(() => true), 'INVALID_RECEIPT_HANDLE'),
     )
+    if ((await Promise.all(acks)).every(Boolean)) confirm()
   }
 }
 
@@ -162,8 +165,8 @@ async function receiveByGrpc(run: Run, calls: GrpcCalls): Promise<void> {
       }
     }
     await process.sleep(messages.length === 0 ? RETRY_MS : leftMs)
-    finish()
-    if (entries.length > 0) await calls.call('AckMessage', { topic, group, entries })
+    const confirm = finish()
+    if (entries.length > 0 && isOk(await calls.call('AckMessage', { topic, group, entries }))) confirm()
   }
   calls.close()
 }
@@ -215,8 +218,9 @@ async function pullByGrpc(run: Run): Promise<void> {
     })
     const keys = items.flatMap(({ message }) => (message ? keysIn(message.body) : []))
     if (keys.length === 0) return run.application.process.sleep(RETRY_MS)
-    await handle(run, keys)
-    await calls.call('UpdateOffset', { ...queue, offset: (stored?.offset ?? 0) + keys.length })
+    const confirm = await handle(run, keys)
+    if (isOk(await calls.call('UpdateOffset', { ...queue, offset: (stored?.offset ?? 0) + keys.length })))
+      confirm()
   }
   // A pull claims no message, so only further pulls show a busy consumer. Official clients prefetch like this.
   await alongside(inEachQueue(run, pullQueue), async () => {
@@ -258,9 +262,9 @@ async function receiveByHttp(run: Run): Promise<void> {
   while (!run.stop.aborted) {
     const query = `max=${BATCH_SIZE}&wait=${POLL_MS / 1000}&invisible=${INVISIBLE_MS / 1000}`
     const reply: { messages?: { receipt: string }[] } = (await post(receive, query, {})) ?? {}
-    await handle(run, keysIn(Buffer.from(JSON.stringify(reply))))
+    const confirm = await handle(run, keysIn(Buffer.from(JSON.stringify(reply))))
     const receipts = (reply.messages ?? []).map(({ receipt }) => receipt)
-    if (receipts.length > 0) await post(acknowledge, '', { receipts })
+    if (receipts.length > 0 && (await post(acknowledge, '', { receipts }))) confirm()
   }
 }
 
@@ -305,12 +309,12 @@ function pullAsClassic(run: Run): Promise<void> {
       return classic.pull({ ...queue, ...pollOf(clock.mono()), group, offset })
     })
     if (read === undefined || read.messages.length === 0) return run.application.process.sleep(RETRY_MS)
-    await handle(
+    const confirm = await handle(
       run,
       read.messages.map(({ stored }) => keyOf(stored)),
     )
     const commit = { ...queue, group, offset: read.nextOffset, requestKey: run.world.first.newRequestKey() }
-    await onLeader(run, ({ broker }) => broker.classic.commitOffset(commit))
+    await onLeader(run, ({ broker }) => broker.classic.commitOffset(commit).then(confirm))
   })
 }
 
@@ -332,7 +336,7 @@ async function pop(run: Run): Promise<void> {
       await first.sleep(RETRY_MS)
       continue
     }
-    await handle(
+    const confirm = await handle(
       run,
       messages.map(({ stored }) => keyOf(stored)),
     )
@@ -341,7 +345,7 @@ async function pop(run: Run): Promise<void> {
       clientId: '',
       receipts: messages.map(({ receipt }) => receipt),
     }
-    await onLeader(run, ({ broker }) => broker.operations.ack(ack))
+    await onLeader(run, ({ broker }) => broker.operations.ack(ack).then(confirm))
   }
 }
 
@@ -384,7 +388,7 @@ async function receiveByMqtt({ world, oracle, application, stop }: Run): Promise
     const { mqtt, place } = world.socketsOf(prng.pick(scene.hosts))
     const device = new Device(mqtt, { clientId, version: 5, expirySeconds: 3600, record: () => undefined })
     device.place = place
-    device.onMessage = ({ key }) => oracle.delivered([key])()
+    device.onMessage = ({ key }) => void oracle.delivered([key])()
     if ((await device.connect()) && (await device.subscribe(filter, 1)))
       while (device.isConnected && !stop.aborted) await process.sleep(RETRY_MS)
     await device.leave('disconnect')
@@ -410,6 +414,10 @@ async function alongside(work: Promise<void>, round: () => Promise<void>): Promi
     while (!state.isOver) await round()
   }
   await Promise.all([work.finally(() => (state.isOver = true)), repeat()])
+}
+
+function isOk([reply]: readonly GrpcItem[]): boolean {
+  return reply?.status?.code === Code.OK
 }
 
 function pollOf(mono: number) {

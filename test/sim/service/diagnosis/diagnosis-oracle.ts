@@ -1,200 +1,180 @@
 /**
- * Judges the answers of `group why`, the lag and the list of clients by "Why a group is behind" in the manual. It knows only
- * what clients and the operator did, and when. An answer describes some moment between its question and its arrival.
+ * Judges the answers of `group why`, the lag and the list of clients by the order of what clients and the operator did. Each call
+ * appends an event to the history. An answer describes some moment between its question and its arrival.
+ * The oracle has no clock: diagnosis-script.ts checks the promised delays.
  */
 import { assert, unreachable } from '../../../../src/base/assert.ts'
 import type { Diagnosis } from '../../../../src/health/diagnosis/explain-backlog.ts'
 import type { Cause } from '../../../../src/health/diagnosis/finding.ts'
-import type { Cluster } from '../member/cluster.ts'
-import { isMqtt, type Subject } from './diagnosis-plan.ts'
+import { commitsOffsets, isMqtt, type Subject } from './diagnosis-plan.ts'
 
 const NEVER = Number.POSITIVE_INFINITY
-/** Without a fault, a request takes effect within this time, and a due message is stored. */
-const SETTLE_MS = 2_500
-/** The time after a fault in which clients reconnect. */
-const RECOVERY_MS = 12_000
-/** A fault can undo the offsets and acknowledgements of this period. */
-const UNSAVED_MS = 10_000
-/** The times that the manual states. */
-const [WAITING_MS, STALLED_MS, LINGER_MS, REFUSAL_MS] = [3_000, 30_000, 30_000, 60_000]
-/** The period of the promise about a delivery rate, and the factor by which deliveries may exceed the rate in it. */
-const [RATE_PERIOD_MS, RATE_TOLERANCE] = [10_000, 1.1]
-/** A message that a fault left in flight to no client is visible again after this time. */
-const INVISIBLE_MS = 60_000
-/** The broker keeps some times in whole seconds. */
-const ROUNDING_MS = 1_000
 
-export interface Period {
-  readonly startMs: number
-  endMs: number
+/**
+ * A `consumer` lasts until it is told to stop, and exits before the next one starts. A `possiblePause` lasts from the start of
+ * the pause command to the end of the command that resumes, and a `certainPause` lies between those commands.
+ */
+type SpanKind = 'fault' | 'consumer' | 'possiblePause' | 'certainPause'
+
+/** Two positions in the history. */
+interface Span {
+  readonly first: number
+  last: number
 }
 
 interface Message {
-  /** The message enters its queue in this period. A send without an answer never ends it. */
-  readonly arrival: Period
-  readonly deliveriesMs: number[]
-  /** From each delivery to the start of its acknowledgement. */
-  readonly finishes: Period[]
+  isStored: boolean
+  /** The position from which the message is known to be in its queue. */
+  queued: number
+  isFinished: boolean
+  /** From a delivery to the confirmation of its acknowledgement. */
+  readonly confirmations: Span[]
 }
 
 export class DiagnosisOracle {
   readonly subject: Subject
-  /** From the start of each consumer to its exit. From `stopMs` on, it only finishes what it holds. */
-  readonly runs: (Period & { readonly stopMs: number; readonly handlerMs: number })[] = []
-  /** From the start of each pause command to the end of the command that resumes. */
-  readonly possiblePauses: Period[] = []
-  readonly certainPauses: Period[] = []
-  readonly #cluster: Cluster
-  readonly #faults: readonly Period[]
+  readonly #reach: (name: string) => void
+  readonly #brokerGroupCount: number
+  readonly #spans: Record<SpanKind, Span[]> = { fault: [], consumer: [], possiblePause: [], certainPause: [] }
   readonly #messages = new Map<string, Message>()
+  readonly #deliveries: { readonly position: number; heldCount: number }[] = []
+  #position = 0
 
-  constructor(cluster: Cluster, subject: Subject, faults: readonly Period[]) {
-    this.#cluster = cluster
+  /** `reach` receives the name of each situation that was judged. */
+  constructor(subject: Subject, reach: (name: string) => void, brokerGroupCount = 1) {
     this.subject = subject
-    this.#faults = faults
+    this.#reach = reach
+    this.#brokerGroupCount = brokerGroupCount
+  }
+
+  /** Returns the function that ends the span. */
+  begin(kind: SpanKind): () => void {
+    const span = { first: ++this.#position, last: NEVER }
+    this.#spans[kind].push(span)
+    return () => void (span.last = ++this.#position)
   }
 
   /** Returns the function to call once the send or the commit has succeeded. */
-  sending(key: string, delayMs = 0): () => void {
-    const { nowMs } = this.#cluster
-    const arrival = { startMs: nowMs + delayMs, endMs: NEVER }
-    this.#messages.set(key, { arrival, deliveriesMs: [], finishes: [] })
+  sending(key: string): () => void {
+    const message: Message = { isStored: false, queued: NEVER, isFinished: false, confirmations: [] }
+    this.#messages.set(key, message)
     return () => {
-      const isLater = delayMs > 0 || isMqtt(this.subject.protocol)
-      arrival.endMs = this.#cluster.nowMs + delayMs + (isLater ? SETTLE_MS : 0)
+      message.isStored = true
+      // The other messages enter their queue later, which only a delivery proves.
+      if (this.subject.type !== 'DELAY' && !isMqtt(this.subject.protocol)) this.#enqueue(message)
     }
   }
 
-  /** Returns the function to call just before the acknowledgement. */
-  delivered(keys: readonly string[]): () => void {
-    const startMs = this.#cluster.nowMs
+  /** Call the result just before the acknowledgement, and its result if the broker confirms the acknowledgement. */
+  delivered(keys: readonly string[]): () => () => void {
     const messages = keys.map((key) => {
       const message = this.#messages.get(key)
       assert(message !== undefined, 'a delivered message was sent', { key })
-      message.deliveriesMs.push(startMs)
+      this.#enqueue(message)
       return message
     })
-    if (keys.length > 0) this.#judgeLimits(startMs)
+    const delivery = { position: ++this.#position, heldCount: keys.length }
+    if (keys.length > 0) this.#deliveries.push(delivery)
+    this.#judgeInFlight()
     return () => {
-      for (const { finishes } of messages) finishes.push({ startMs, endMs: this.#cluster.nowMs })
+      delivery.heldCount = 0
+      for (const message of messages) message.isFinished = true
+      return () => {
+        const span = { first: delivery.position, last: ++this.#position }
+        for (const { confirmations } of messages) confirmations.push(span)
+      }
     }
   }
 
-  judgeLag(asked: Period, lag: number, isComplete: boolean): void {
-    const [least, most] = [this.#certain(asked).length, this.#possible(asked).length]
+  /** Returns the position of a question, which the judgement of its answer takes as `asked`. */
+  ask(): number {
+    return ++this.#position
+  }
+
+  judgeLag(asked: number, lag: number, isComplete: boolean): void {
+    const least = this.#count(({ queued, isFinished }) => queued < asked && !isFinished)
+    const most = this.#count((message) => !this.#isGone(message, asked))
     this.#require(lag <= most, 'the lag counts only unfinished messages', { asked, lag, most })
     if (!isComplete) return
     this.#require(lag >= least, 'the lag counts every unfinished message', { asked, lag, least })
-    if (least !== most || lag === 0) return
-    this.#reach(`exact ${this.subject.protocol} lag judged`)
-    this.#reach(`exact ${this.subject.type} lag judged`)
+    this.#reachIfExact(least, most)
   }
 
-  judgeClientCount(asked: Period, count: number): void {
-    // A refused call lists no consumer.
-    const run = this.#mayBeRefused(asked) ? undefined : this.#runDuring(asked)
-    if (run !== undefined && this.#isCalm(run.startMs - RECOVERY_MS, asked.endMs))
-      this.#require(count > 0, 'a running consumer is listed', { asked, run })
-    if (this.#isCalm(0, asked.endMs) && this.runs.length === 1)
+  /** Whether the lag shows every send and acknowledgement, as it must in the end. Only a fault can lose an acknowledgement. */
+  isSettled(lag: number): boolean {
+    const least = this.#count(({ isStored, isFinished }) => isStored && !isFinished)
+    const most = this.#count(({ isFinished }) => !isFinished || this.#overlaps('fault', 0))
+    if (lag < least || lag > most) return false
+    this.#reachIfExact(least, most)
+    return true
+  }
+
+  judgeClientCount(asked: number, count: number): void {
+    const consumer = this.#servedConsumer(asked)
+    // A refused call lists no consumer, and a consumer may need time to announce itself again after a fault.
+    if (
+      consumer &&
+      !this.#overlaps('fault', consumer.first) &&
+      !this.#overlaps('possiblePause', consumer.first)
+    )
+      this.#require(count > 0, 'a running consumer is listed', { asked })
+    if (!this.#overlaps('fault', 0) && this.#spans.consumer.length === 1)
       this.#require(count <= 1, 'a consumer is listed once', { asked, count })
   }
 
-  judge(asked: Period, answer: Diagnosis): void {
+  judge(asked: number, answer: Pick<Diagnosis, 'lag' | 'findings' | 'warnings'>): void {
     const { lag, findings, warnings } = answer
     const causes = new Set(findings.map(({ cause }) => cause))
-    const facts = { asked, lag, findings: findings.map(({ cause, text }) => `${cause}: ${text.en}`) }
-    const isComplete = warnings.length === 0
-    if (!isComplete && this.#runDuring(asked) !== undefined)
-      this.#require(!this.#isCalm(0, asked.endMs), 'a healthy group knows the answer', { ...facts, warnings })
-    if (!isComplete) this.#reach('answer with a warning')
+    const facts = {
+      asked,
+      lag,
+      warnings,
+      findings: findings.map(({ cause, text }) => `${cause}: ${text.en}`),
+    }
+    const [isComplete, isServed] = [warnings.length === 0, this.#servedConsumer(asked) !== undefined]
+    if (isServed && !this.#overlaps('fault', 0))
+      this.#require(isComplete, 'a healthy group knows the answer', facts)
     this.judgeLag(asked, lag, isComplete)
     for (const cause of causes) {
-      this.#require(this.#isPossible(cause, asked, answer), `the cause ${cause} is true`, facts)
+      const isPossible = this.#isPossible(cause, asked, lag > 0, isServed && isComplete)
+      this.#require(isPossible, `the cause ${cause} is true`, facts)
       this.#reach(`cause ${cause} judged`)
     }
-    this.#judgeProgress(asked.startMs)
-    if (this.certainPauses.some((pause) => covers(pause, asked)))
+    if (this.#covering('certainPause', asked))
       this.#require(causes.has('paused'), 'a pause is reported', facts)
-    if (lag === 0 && !isMqtt(this.subject.protocol)) return
-    if (lag > 0 && this.#isAbsent(asked) && !this.#mayBeRefused(asked)) {
+    if (
+      lag > 0 &&
+      (['consumer', 'possiblePause', 'fault'] as const).every((one) => !this.#overlaps(one, 0))
+    ) {
       this.#require(causes.has('no-consumer'), 'a lag without a consumer is reported', facts)
       this.#reach('absent consumer judged')
     }
-    if (!isComplete || this.#runDuring(asked) === undefined) return
-    this.#reach(`running ${this.subject.protocol} consumer judged`)
-    const isHeld = ({ deliveriesMs: [firstMs = NEVER] }: Message): boolean =>
-      firstMs < asked.startMs - LINGER_MS
-    if (this.#certain(asked).some(isHeld)) this.#reach('silent holder judged')
+    if (!isComplete) this.#reach('answer with a warning')
+    else if (isServed) this.#reach(`running ${this.subject.protocol} consumer judged`)
   }
 
-  /** The rate holds across faults. A fault can end a claim whose handler still runs, so it suspends the other check. */
-  #judgeLimits(nowMs: number): void {
-    const { limits, protocol } = this.subject
-    const groupCount = this.#cluster.settings.faults.has('secondGroup') ? 2 : 1
-    const messages = [...this.#messages.values()]
-    if (limits.deliveryRateMax > 0) {
-      // A fault can hold a delivery back on its way to the client, so a period that starts within one includes all of it.
-      const startMs = nowMs - RATE_PERIOD_MS
-      const fault = this.#faults.find((one) => overlaps(one, { startMs, endMs: startMs }))
-      const periodMs = nowMs - (fault?.startMs ?? startMs)
-      const count = this.#deliveryCount(nowMs - periodMs)
-      const max = Math.floor((RATE_TOLERANCE * limits.deliveryRateMax * Math.round(periodMs)) / 1_000)
-      this.#require(count <= groupCount * max, 'deliveries stay within the rate', { nowMs, count })
-      if (count >= max - 2) this.#reach('delivery rate used up')
-    }
-    if (limits.inFlightMax === 0 || protocol === 'pull' || protocol === 'classic') return
-    if (!this.#isCalm(nowMs - INVISIBLE_MS - RECOVERY_MS, nowMs)) return
-    const held = messages.filter(({ deliveriesMs, finishes }) => deliveriesMs.length > finishes.length).length
-    this.#require(held <= groupCount * limits.inFlightMax, 'held messages stay within the limit', {
-      nowMs,
-      held,
-    })
-    if (held === limits.inFlightMax) this.#reach('in-flight limit used up')
-  }
-
-  /** A quick consumer of a limited group gets messages for as long as some wait. */
-  #judgeProgress(endMs: number): void {
-    const { deliveryRateMax, inFlightMax } = this.subject.limits
-    const period = { startMs: endMs - RATE_PERIOD_MS / 2, endMs }
-    if (deliveryRateMax + inFlightMax === 0 || this.#mayBeRefused(period)) return
-    if (!this.#isCalm(period.startMs - INVISIBLE_MS - RECOVERY_MS, endMs)) return
-    const isQuick = (this.#runDuring(period)?.handlerMs ?? NEVER) < WAITING_MS
-    if (!isQuick || !this.#certain(period).some(({ deliveriesMs }) => deliveriesMs.length === 0)) return
-    this.#require(this.#deliveryCount(period.startMs) > 0, 'a limited group makes progress', { period })
-    this.#reach('progress under a limit judged')
-  }
-
-  #deliveryCount(sinceMs: number): number {
-    return [...this.#messages.values()]
-      .flatMap(({ deliveriesMs }) => deliveriesMs)
-      .filter((ms) => ms > sinceMs).length
-  }
-
-  #isPossible(cause: Cause, asked: Period, { lag, warnings }: Diagnosis): boolean {
-    const { protocol } = this.subject
-    const mayBeOlder = (ms: number): boolean =>
-      this.#possible(asked).some(({ arrival }) => arrival.startMs <= asked.endMs - ms + ROUNDING_MS)
+  #isPossible(cause: Cause, asked: number, hasLag: boolean, mustKnowConsumer: boolean): boolean {
+    const { protocol, limits } = this.subject
     switch (cause) {
       case 'no-consumer':
         // An offline device is worth a report even without a lag.
-        return (lag > 0 || isMqtt(protocol)) && (warnings.length > 0 || this.#runDuring(asked) === undefined)
+        return (hasLag || isMqtt(protocol)) && !mustKnowConsumer
       case 'paused':
-        return this.possiblePauses.some((pause) => overlaps(pause, asked))
+        return this.#overlaps('possiblePause', asked)
       case 'refused':
-        return this.#mayBeRefused(asked)
+        return this.#overlaps('possiblePause', 0)
       case 'failing':
         // Only a fault makes these consumers lose a delivery.
-        return lag > 0 && !this.#isCalm(0, asked.endMs)
+        return hasLag && this.#overlaps('fault', 0)
       case 'throttled':
-        return lag > 0 && this.subject.limits.deliveryRateMax + this.subject.limits.inFlightMax > 0
+        return hasLag && limits.deliveryRateMax + limits.inFlightMax > 0
       case 'held':
       case 'uneven':
-        return lag > 0 && mayBeOlder(STALLED_MS)
       case 'slow':
-        // A session reports no ages.
-        return lag > 0 && (isMqtt(protocol) || mayBeOlder(WAITING_MS))
+        return hasLag
       case 'none':
-        return warnings.length > 0 || !this.#certain(asked).some((one) => this.#isOverdue(one, asked))
+        // Only the age of the messages tells this cause from the previous three.
+        return true
       case 'filter':
       case 'lock':
       case 'unordered':
@@ -206,72 +186,56 @@ export class DiagnosisOracle {
     }
   }
 
-  /** After a fault, a message may be in flight to no client. */
-  #isOverdue({ arrival, deliveriesMs }: Message, asked: Period): boolean {
-    const ageMs = asked.startMs - arrival.endMs - ROUNDING_MS
-    const commitsOffsets = this.subject.protocol === 'pull' || this.subject.protocol === 'classic'
-    const isWaiting =
-      !commitsOffsets && deliveriesMs.length === 0 && this.#isCalm(arrival.startMs - RECOVERY_MS, asked.endMs)
-    return ageMs > (isWaiting ? WAITING_MS : STALLED_MS)
+  /** A fault can end a claim whose handler still runs, so only later deliveries count. */
+  #judgeInFlight(): void {
+    const { limits, protocol } = this.subject
+    if (limits.inFlightMax === 0 || commitsOffsets(protocol)) return
+    const held = this.#deliveries
+      .filter(({ position }) => !this.#overlaps('fault', position))
+      .reduce((sum, { heldCount }) => sum + heldCount, 0)
+    const heldMax = this.#brokerGroupCount * limits.inFlightMax
+    this.#require(held <= heldMax, 'held messages stay within the limit', { held })
+    if (held === limits.inFlightMax) this.#reach('in-flight limit used up')
   }
 
-  /** The messages that were in their queue and unfinished during the whole period. */
-  #certain({ startMs, endMs }: Period): Message[] {
-    // A fault postpones a delayed message until the group has recovered.
-    const hasArrived = (arrival: Period): boolean =>
-      arrival.endMs < startMs &&
-      (this.#isCalm(arrival.startMs - RECOVERY_MS, arrival.endMs) ||
-        this.#isCalm(startMs - RECOVERY_MS, endMs))
-    return [...this.#messages.values()].filter(
-      ({ arrival, finishes }) => hasArrived(arrival) && finishes.every((finish) => finish.endMs > endMs),
+  /** The consumer that has run since before the question, and has proved its connection by a delivery since the last fault. */
+  #servedConsumer(asked: number): Span | undefined {
+    const consumer = this.#covering('consumer', asked)
+    const { position = 0 } = this.#deliveries.findLast((one) => one.position < asked) ?? {}
+    return consumer && position > consumer.first && !this.#overlaps('fault', position) ? consumer : undefined
+  }
+
+  /** A fault can void a receipt. It can also undo a confirmed offset, which is saved later. */
+  #isGone({ confirmations }: Message, asked: number): boolean {
+    const isUndoable = commitsOffsets(this.subject.protocol)
+    return confirmations.some(
+      ({ first, last }) => last < asked && !this.#overlaps('fault', first, isUndoable ? NEVER : last),
     )
   }
 
-  /** The messages that may have been in their queue and unfinished at some time of the period. */
-  #possible({ startMs, endMs }: Period): Message[] {
-    const isCertain = (finish: Period): boolean =>
-      finish.endMs + SETTLE_MS < startMs &&
-      this.#isCalm(finish.startMs - RECOVERY_MS, finish.endMs + UNSAVED_MS)
-    return [...this.#messages.values()].filter(
-      ({ arrival, finishes }) => arrival.startMs - ROUNDING_MS <= endMs && !finishes.some(isCertain),
-    )
+  #enqueue(message: Message): void {
+    message.queued = Math.min(message.queued, ++this.#position)
   }
 
-  /** A consumer that has had the time to connect. */
-  #runDuring({ startMs, endMs }: Period): DiagnosisOracle['runs'][number] | undefined {
-    if (!this.#isCalm(startMs - RECOVERY_MS, endMs)) return undefined
-    return this.runs.find((run) => run.startMs + SETTLE_MS <= startMs && endMs <= run.stopMs)
+  #count(matches: (message: Message) => boolean): number {
+    return [...this.#messages.values()].filter(matches).length
   }
 
-  /** A paused group refuses its consumers, and a refusal is reported for a minute. */
-  #mayBeRefused({ startMs, endMs }: Period): boolean {
-    const recent = { startMs: startMs - REFUSAL_MS - SETTLE_MS, endMs }
-    return this.possiblePauses.some((pause) => overlaps(pause, recent))
+  /** The span that began before the question and has not ended. */
+  #covering(kind: SpanKind, asked: number): Span | undefined {
+    return this.#spans[kind].find(({ first, last }) => first < asked && last === NEVER)
   }
 
-  #isAbsent({ startMs, endMs }: Period): boolean {
-    const recent = { startMs: startMs - LINGER_MS - SETTLE_MS, endMs }
-    return this.#isCalm(0, endMs) && !this.runs.some((run) => overlaps(run, recent))
+  #overlaps(kind: SpanKind, first: number, last = NEVER): boolean {
+    return this.#spans[kind].some((span) => span.first <= last && first <= span.last)
   }
 
-  #isCalm(startMs: number, endMs: number): boolean {
-    return !this.#faults.some((fault) => overlaps(fault, { startMs, endMs }))
+  #reachIfExact(least: number, most: number): void {
+    if (least !== most || least === 0) return
+    for (const kind of [this.subject.protocol, this.subject.type]) this.#reach(`exact ${kind} lag judged`)
   }
 
   #require(holds: boolean, property: string, facts: object): void {
-    if (!holds)
-      assert(false, property, { subject: this.subject, ...facts, runs: this.runs, faults: this.#faults })
+    if (!holds) assert(false, property, { subject: this.subject, ...facts, ...this.#spans })
   }
-
-  #reach(name: string): void {
-    this.#cluster.tally.add(`reached: ${name}`)
-  }
-}
-
-function covers(outer: Period, inner: Period): boolean {
-  return outer.startMs <= inner.startMs && inner.endMs <= outer.endMs
-}
-
-function overlaps(one: Period, other: Period): boolean {
-  return one.startMs <= other.endMs && other.startMs <= one.endMs
 }

@@ -25,7 +25,7 @@ export const PROTOCOLS = [
   'lite',
 ] as const
 const TOPIC_TYPES = ['NORMAL', 'FIFO', 'DELAY', 'TRANSACTION', 'PRIORITY'] as const
-const NO_LIMITS = { deliveryRateMax: 0, inFlightMax: 0 }
+export const NO_LIMITS = { deliveryRateMax: 0, inFlightMax: 0 }
 /** Half of the subjects get one of these. */
 const LIMITS = [
   { deliveryRateMax: 1, inFlightMax: 0 },
@@ -46,15 +46,13 @@ export interface Subject {
   readonly limits: { readonly deliveryRateMax: number; readonly inFlightMax: number }
 }
 
-/** The tally names that the first seeds must reach between them. */
+/** The tally names that diagnosis-script.ts must reach. */
 export const DIAGNOSIS_TARGETS: readonly string[] = [
   ...PROTOCOLS.flatMap((protocol) => [`running ${protocol} consumer judged`, `exact ${protocol} lag judged`]),
   ...TOPIC_TYPES.map((type) => `exact ${type} lag judged`),
   ...['no-consumer', 'paused', 'held', 'slow', 'throttled', 'none'].map((cause) => `cause ${cause} judged`),
   'delivery rate used up',
   'in-flight limit used up',
-  'progress under a limit judged',
-  'silent holder judged',
   'absent consumer judged',
   'answer with a warning',
 ].map((name) => `reached: ${name}`)
@@ -90,6 +88,10 @@ export function subjectsOf({ seed, faults }: ServiceSettings): Subject[] {
     const limits = (isMqtt(protocol) ? undefined : LIMITS[(seed + at) % (2 * LIMITS.length)]) ?? NO_LIMITS
     return [{ name: protocol === 'amqp' ? topic : `${protocol}-reader`, topic, protocol, type, limits }]
   })
+}
+
+export function commitsOffsets(protocol: Protocol): boolean {
+  return protocol === 'pull' || protocol === 'classic'
 }
 
 export function isMqtt(protocol: Protocol): boolean {

@@ -1,16 +1,15 @@
-/** The diagnosis ring judges enough answers of each kind. */
-import { expect, test } from 'vitest'
-import { DIAGNOSIS_TARGETS, drawDiagnosisSettings } from './diagnosis-plan.ts'
+/** The script and the first seeds of the diagnosis ring. */
+import { test } from 'vitest'
+import { expectReached } from '../../shared/pinned-seed.ts'
 import { runServiceSeed } from '../seed.ts'
+import { DIAGNOSIS_TARGETS, drawDiagnosisSettings } from './diagnosis-plan.ts'
+import { runDiagnosisScript } from './diagnosis-script.ts'
 
-const SEEDS = [1, 2]
+test('each cause is named in its time, and a consumer that a pause has refused is not called absent', async () => {
+  const verdict = await runServiceSeed(drawDiagnosisSettings(1), 0, runDiagnosisScript)
+  expectReached(verdict, 'reached: cause refused judged', ...DIAGNOSIS_TARGETS)
+})
 
-test('every answer is true, and every target is reached', { timeout: 300_000 }, async () => {
-  const reached = new Set<string>()
-  for (const seed of SEEDS) {
-    const { failure, tally } = await runServiceSeed(drawDiagnosisSettings(seed))
-    expect(failure).toBeNull()
-    for (const name of Object.keys(tally)) reached.add(name)
-  }
-  expect(DIAGNOSIS_TARGETS.filter((name) => !reached.has(name))).toEqual([])
+test.each([1, 2])('every answer of seed %i is true', async (seed) => {
+  expectReached(await runServiceSeed(drawDiagnosisSettings(seed)), 'reached: cause slow judged')
 })

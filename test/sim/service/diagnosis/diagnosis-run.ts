@@ -6,13 +6,17 @@ import { BrokerError } from '../../../../src/base/errors.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import { MESSAGE_TYPE_LITE } from '../../../../src/broker/machine/catalog/topics.ts'
 import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
-import { type DiagnosisCalls, explainBacklog } from '../../../../src/health/diagnosis/explain-backlog.ts'
+import {
+  type Diagnosis,
+  type DiagnosisCalls,
+  explainBacklog,
+} from '../../../../src/health/diagnosis/explain-backlog.ts'
 import type { GroupDescription } from '../../../../src/rpc/generated/admin-types.ts'
 import { Application, type Scene } from '../client/application.ts'
 import type { Cluster } from '../member/cluster.ts'
 import { plainMessage } from '../conditions/new-messages.ts'
 import { CONSUMERS, LANES, QUEUE_COUNT } from './diagnosis-consumers.ts'
-import { DiagnosisOracle, type Period } from './diagnosis-oracle.ts'
+import { DiagnosisOracle } from './diagnosis-oracle.ts'
 import { isMqtt, subjectsOf } from './diagnosis-plan.ts'
 import { sendTo } from '../clients/messages.ts'
 import { Workstation } from '../sites/workstation.ts'
@@ -21,23 +25,34 @@ import { Group } from '../year/group.ts'
 
 const HANDLER_MS = [0, 500, 2_000, 45_000]
 const QUESTION_EVERY_MS = 400
-const NEVER = Number.POSITIVE_INFINITY
+const FAULTS = ['crash', 'transfer', 'partition'] as const
+/** The one bound on liveness. */
+const LIMIT_MS = 600_000
+const POLL_MS = 5_000
+
+/** A part is undefined if its question was not asked or not answered. */
+interface Answers {
+  readonly diagnosis: Diagnosis | undefined
+  readonly clientCount?: number | undefined
+}
 
 export class DiagnosisRun {
+  readonly prng: Prng
   readonly #cluster: Cluster
-  readonly #prng: Prng
   readonly #group: Group
   readonly #workstation: Workstation
   readonly #scene: Scene
-  readonly #faults: Period[] = []
+  #oracles: readonly DiagnosisOracle[] = []
+  #producer: Application | undefined
+  #hasHadFault = false
   #applicationCount = 0
-  #endMs = NEVER
+  #endMs = 0
 
   constructor(cluster: Cluster) {
     const prng = new Prng(cluster.settings.seed + 23)
     const network = { cluster, prng: prng.split(), silent: new Set(), earlier: new Set(), mishapChance: 0 }
     this.#cluster = cluster
-    this.#prng = prng
+    this.prng = prng
     this.#group = new Group(cluster, prng.split())
     this.#workstation = new Workstation(this.#group.world)
     this.#scene = stub({
@@ -48,43 +63,91 @@ export class DiagnosisRun {
     })
   }
 
-  async run(): Promise<void> {
-    const [cluster, prng, { world }] = [this.#cluster, this.#prng, this.#group]
-    const others = world.groups.slice(1).map((other) => new Group(other, prng.split(), world))
-    await Promise.all([this.#group, ...others].map((group) => group.found(NEWEST_LEVEL)))
-    if (others.length > 0) await this.#workstation.join('east')
-    const producer = this.#newApplication()
-    const oracles = subjectsOf(cluster.settings).map((one) => new DiagnosisOracle(cluster, one, this.#faults))
-    for (const oracle of oracles) await this.#declare(oracle, producer)
-    for (const oracle of oracles) await this.#limit(oracle)
-    this.#endMs = cluster.nowMs + cluster.settings.faultMs
-    for (const oracle of oracles) {
-      this.#repeat(25_000, (random) => this.#produce(oracle, producer, random))
-      this.#repeat(50_000, (random) =>
-        this.#consume(oracle, random.below(70_000, 5_000), random.pick(HANDLER_MS)),
-      )
-      if (cluster.settings.faults.has('pauses') && !isMqtt(oracle.subject.protocol))
-        this.#repeat(300_000, (random) => this.#pause(oracle, random.below(60_000)))
-    }
-    this.#repeat(120_000, (random) => this.#disturb(random))
-    for (let count = 0; count < 2; count++)
-      this.#repeat(4 * QUESTION_EVERY_MS, (random) => this.#ask(random.pick(oracles), random))
-    await cluster.sleep(cluster.settings.faultMs)
+  get producer(): Application {
+    return (this.#producer ??= this.#newApplication())
   }
 
-  #repeat(pauseMsMax: number, round: (prng: Prng) => Promise<void>): void {
-    const [cluster, prng] = [this.#cluster, this.#prng.split()]
-    const repeat = async (): Promise<void> => {
-      for (await cluster.sleep(prng.below(pauseMsMax)); cluster.nowMs < this.#endMs;) {
-        await round(prng)
-        await cluster.sleep(prng.below(pauseMsMax, 1))
+  async run(): Promise<void> {
+    const cluster = this.#cluster
+    const { faults, faultMs } = cluster.settings
+    const reach = (name: string): void => cluster.tally.add(`reached: ${name}`)
+    const groupCount = this.#group.world.groups.length
+    const oracles = subjectsOf(cluster.settings).map((one) => new DiagnosisOracle(one, reach, groupCount))
+    await this.start(oracles)
+    this.#endMs = cluster.nowMs + faultMs
+    const sleep = (ms: number): Promise<void> =>
+      cluster.sleep(Math.max(0, Math.min(ms, this.#endMs - cluster.nowMs)))
+    const loads = oracles.map((oracle) => {
+      const rounds = [
+        this.#repeat(25_000, (prng) => this.produce(oracle, prng.pick([1, 2, 15]), prng)),
+        this.#repeat(50_000, (prng) =>
+          this.consume(oracle, sleep(prng.below(70_000, 5_000)), prng.pick(HANDLER_MS)),
+        ),
+      ]
+      if (faults.has('pauses') && !isMqtt(oracle.subject.protocol))
+        rounds.push(this.#repeat(300_000, (prng) => this.pause(oracle, () => sleep(prng.below(60_000)))))
+      return { oracle, rounds }
+    })
+    const drawn = FAULTS.filter((one) => faults.has(one))
+    const healed = this.#repeat(120_000, async (prng) => {
+      if (drawn.length > 0) await this.disturb(prng.pick(drawn), prng)
+    })
+    for (let count = 0; count < 2; count++)
+      cluster.spawn(this.#repeat(4 * QUESTION_EVERY_MS, (prng) => this.ask(prng.pick(oracles), prng)))
+    await Promise.all(
+      loads.map(({ oracle, rounds }) => Promise.all([healed, ...rounds]).then(() => this.#drain(oracle))),
+    )
+  }
+
+  /** Founds the broker groups, and creates the subjects. */
+  async start(oracles: readonly DiagnosisOracle[]): Promise<void> {
+    const { world } = this.#group
+    const others = world.groups.slice(1).map((other) => new Group(other, this.prng.split(), world))
+    await Promise.all([this.#group, ...others].map((group) => group.found(NEWEST_LEVEL)))
+    if (others.length > 0) await this.#workstation.join('east')
+    this.#oracles = oracles
+    for (const oracle of oracles) await this.#declare(oracle, this.producer)
+    for (const oracle of oracles) await this.#limit(oracle)
+  }
+
+  /** After the load and the faults, the lag becomes right, and then a quick consumer is listed and empties the group. */
+  async #drain(oracle: DiagnosisOracle): Promise<void> {
+    const until = async (
+      property: string,
+      holds: (diagnosis: Diagnosis, isListed: boolean) => boolean,
+    ): Promise<void> => {
+      for (;;) {
+        const { diagnosis, clientCount } = await this.ask(oracle, this.prng)
+        if (diagnosis?.warnings.length === 0 && holds(diagnosis, clientCount !== 0)) return
+        assert(this.#cluster.nowMs < this.#endMs + LIMIT_MS, property, {
+          ...oracle.subject,
+          diagnosis,
+          clientCount,
+        })
+        await this.#cluster.sleep(POLL_MS)
       }
     }
-    cluster.spawn(repeat())
+    await until('the lag follows sends and acknowledgements', ({ lag }) => oracle.isSettled(lag))
+    const drained = until(
+      'a quick consumer ends the lag and every cause',
+      ({ lag, findings }, isListed) =>
+        lag === 0 && isListed && findings.every(({ cause }) => cause === 'none'),
+    )
+    await Promise.all([drained, this.consume(oracle, drained, 0)])
+  }
+
+  /** Runs rounds with random pauses until the load ends. */
+  async #repeat(pauseMsMax: number, round: (prng: Prng) => Promise<unknown>): Promise<void> {
+    const [cluster, prng] = [this.#cluster, this.prng.split()]
+    for (let ms = prng.below(pauseMsMax); cluster.nowMs + ms < this.#endMs; ms = prng.below(pauseMsMax, 1)) {
+      await cluster.sleep(ms)
+      await round(prng)
+    }
+    await cluster.sleep(Math.max(0, this.#endMs - cluster.nowMs))
   }
 
   #newApplication(): Application {
-    return new Application(this.#scene, this.#applicationCount++, this.#prng.split())
+    return new Application(this.#scene, this.#applicationCount++, this.prng.split())
   }
 
   async #declare(oracle: DiagnosisOracle, { client }: Application): Promise<void> {
@@ -92,12 +155,12 @@ export class DiagnosisRun {
     if (isMqtt(protocol) || protocol === 'amqp') {
       const request = { name: topic, queueCount: QUEUE_COUNT, brokerGroups: [this.#cluster.group] }
       await this.#group.rpc('Admin', 'CreateTopic', request)
-      return this.#consume(oracle, 1_000, 0)
+      return this.consume(oracle, this.#cluster.sleep(1_000), 0)
     }
     if (type === 'LITE') {
       await this.#group.rpc('Admin', 'CreateTopic', { name: topic, messageType: MESSAGE_TYPE_LITE })
       await client.admin.createGroup(name, { attemptsMax: 1000 })
-      return this.#consume(oracle, 1_000, 0)
+      return this.consume(oracle, this.#cluster.sleep(1_000), 0)
     }
     await client.admin.createTopic(topic, { type, queues: QUEUE_COUNT })
     await client.admin.createGroup(name, { fifo: type === 'FIFO', attemptsMax: 1000 })
@@ -111,9 +174,10 @@ export class DiagnosisRun {
     await this.#group.rpc('Admin', 'UpdateGroup', request)
   }
 
-  async #produce(oracle: DiagnosisOracle, application: Application, prng: Prng): Promise<void> {
+  async produce(oracle: DiagnosisOracle, count: number, prng: Prng): Promise<void> {
+    const application = this.producer
     const { topic, type, protocol } = oracle.subject
-    const keys = Array.from({ length: prng.pick([1, 2, 15]) }, () => this.#cluster.accounts.newKey())
+    const keys = Array.from({ length: count }, () => this.#cluster.accounts.newKey())
     if (isMqtt(protocol)) return this.#publish(oracle, keys, prng)
     if (type === 'LITE') return this.#sendLite(oracle, keys, prng.pick(LANES))
     if (type === 'TRANSACTION') return this.#transact(oracle, keys, prng)
@@ -124,7 +188,7 @@ export class DiagnosisRun {
         delayMs: type === 'DELAY' ? prng.pick([1_000, 40_000]) : undefined,
         priority: type === 'PRIORITY' ? prng.below(QUEUE_COUNT) : undefined,
       }
-      const stored = oracle.sending(key, message.delayMs)
+      const stored = oracle.sending(key)
       if (await application.attempt(() => application.client.send(topic, message))) stored()
     }
     await Promise.all(keys.map(send))
@@ -175,20 +239,16 @@ export class DiagnosisRun {
     await device.leave('disconnect')
   }
 
-  async #consume(oracle: DiagnosisOracle, runMs: number, handlerMs: number): Promise<void> {
-    const cluster = this.#cluster
+  async consume(oracle: DiagnosisOracle, until: Promise<void>, handlerMs: number): Promise<void> {
     const { protocol } = oracle.subject
     const [application, stop] = [this.#newApplication(), new AbortController()]
-    const run = { startMs: cluster.nowMs, stopMs: cluster.nowMs + runMs, endMs: NEVER, handlerMs }
-    cluster.note(`a ${protocol} consumer starts for ${runMs} ms, with handlers of ${handlerMs} ms`)
-    oracle.runs.push(run)
-    void cluster.sleep(runMs).then(() => stop.abort())
+    this.#cluster.note(`a ${protocol} consumer starts, with handlers of ${handlerMs} ms`)
+    this.#cluster.spawn(until.then(oracle.begin('consumer')).then(() => stop.abort()))
     await CONSUMERS[protocol]({ world: this.#group.world, oracle, application, handlerMs, stop: stop.signal })
     await application.client.close()
-    run.endMs = cluster.nowMs
   }
 
-  async #pause(oracle: DiagnosisOracle, pauseMs: number): Promise<void> {
+  async pause(oracle: DiagnosisOracle, meanwhile: () => Promise<void>): Promise<void> {
     const cluster = this.#cluster
     const update = async (paused: boolean): Promise<void> => {
       const request = {
@@ -203,23 +263,19 @@ export class DiagnosisRun {
         await cluster.sleep(500)
       }
     }
-    const possible = { startMs: cluster.nowMs, endMs: NEVER }
-    oracle.possiblePauses.push(possible)
+    const resumed = oracle.begin('possiblePause')
     await update(true)
-    oracle.certainPauses.push({ startMs: cluster.nowMs, endMs: cluster.nowMs + pauseMs })
-    await cluster.sleep(pauseMs)
+    const resuming = oracle.begin('certainPause')
+    await meanwhile()
+    resuming()
     await update(false)
-    possible.endMs = cluster.nowMs
+    resumed()
   }
 
-  async #disturb(prng: Prng): Promise<void> {
+  async disturb(fault: (typeof FAULTS)[number], prng: Prng): Promise<void> {
     const [cluster, group] = [this.#cluster, this.#group]
-    const faults = (['crash', 'transfer', 'partition'] as const).filter((one) =>
-      cluster.settings.faults.has(one),
-    )
-    if (faults.length === 0) return
-    const [fault, period] = [prng.pick(faults), { startMs: cluster.nowMs, endMs: NEVER }]
-    this.#faults.push(period)
+    const endings = this.#oracles.map((oracle) => oracle.begin('fault'))
+    this.#hasHadFault = true
     if (fault === 'partition') {
       const alone = prng.pick(group.hosts)
       await cluster.during(fault, async () => {
@@ -232,12 +288,11 @@ export class DiagnosisRun {
         await group.converge()
       })
     } else await group.disturb(fault, async () => undefined)
-    period.endMs = cluster.nowMs
+    for (const end of endings) end()
   }
 
   /** Asks any member, as `group why`, `group describe` and `client list` do. */
-  async #ask(oracle: DiagnosisOracle, prng: Prng): Promise<void> {
-    const cluster = this.#cluster
+  async ask(oracle: DiagnosisOracle, prng: Prng): Promise<Answers> {
     const hosts = [prng.pick(this.#group.world.hosts)]
     const call = (service: string, name: string) => (request: object) =>
       this.#workstation.call(hosts, service, name, request)
@@ -251,29 +306,31 @@ export class DiagnosisRun {
     })
     const put = async <T>(
       question: () => Promise<T>,
-      judge: (asked: Period, answer: T) => void,
-    ): Promise<void> => {
-      const startMs = cluster.nowMs
+      judge: (asked: number, answer: T) => void,
+    ): Promise<T | undefined> => {
+      const asked = oracle.ask()
       const answer = await question().catch((error: unknown) => {
-        if (this.#faults.length === 0) throw error
+        if (!this.#hasHadFault) throw error
         return unanswered(error)
       })
-      if (answer !== undefined) judge({ startMs, endMs: cluster.nowMs }, answer)
+      if (answer !== undefined) judge(asked, answer)
+      return answer
     }
     const { name, protocol } = oracle.subject
-    await put(() => explainBacklog(calls, name), oracle.judge.bind(oracle))
-    if (isMqtt(protocol)) return
+    const diagnosis = await put<Diagnosis>(() => explainBacklog(calls, name), oracle.judge.bind(oracle))
+    if (isMqtt(protocol)) return { diagnosis }
     const group = groupOf(oracle)
     await put<GroupDescription>(
       () => stub(call('Admin', 'DescribeGroup')({ name: group })),
       (asked, { summary, coverage }) => oracle.judgeLag(asked, summary?.lag ?? 0, !coverage?.missing.length),
     )
     // The simulated members have no classic front end, which would list these clients.
-    if (protocol === 'classic' || protocol === 'pop') return
-    await put(
+    if (protocol === 'classic' || protocol === 'pop') return { diagnosis }
+    const list = await put(
       () => calls.List({ group }),
       (asked, { clients }) => oracle.judgeClientCount(asked, clients.length),
     )
+    return { diagnosis, clientCount: list?.clients.length }
   }
 }
 

@@ -9,23 +9,24 @@ import type { Host } from '../member/host.ts'
 import { checkHealthy, converge } from '../sites/invariants.ts'
 import { Workstation } from '../sites/workstation.ts'
 import { World } from '../sites/world.ts'
+import { judgeReport, judgeStrike, type Probe, type Strike } from './oracle.ts'
 import { MEMBER_FAULTS, type MemberFault } from './plan.ts'
 import { Producers, SENT_BYTES_PER_SECOND, TOPIC } from './producers.ts'
 import { RemoteProducer } from './remote-producer.ts'
 import { type Defect, Tcp } from './tcp.ts'
 
-const RESUME_MS_MAX = 5000
-/** Less than a repaired link takes to count as sound, plus an election. */
-const BACK_TO_BACK_MS_MAX = 4000
-/** A fault lasts for two such phases. In the second, the group has adapted. */
+export const BOTH_WAYS = ['in', 'out'] as const
+export const PROBE_MS = 20
+/** A fault lasts for at least two such phases. */
 const PHASE_MS = 10_000
-/** The time in which a member that keeps hearing the leader learns of its bad link. */
-const READY_MS_MAX = RESUME_MS_MAX
-const PROBE_MS = 20
-const LIMIT_MS = 90_000
+/** The one bound on liveness. */
+const LIMIT_MS = 300_000
 /** The sends that have waited during a fault arrive together, and become one large entry. */
 const LOG_SHAPE = { segmentBytes: 1 << 22, recordBytesMax: 2_000_000, writeBytesMax: 4_000_000 }
 
+type Direction = (typeof BOTH_WAYS)[number]
+
+/** The steps return their durations, which only script.ts judges. */
 export class NetworkRun {
   readonly #cluster: Cluster
   readonly #prng: Prng
@@ -48,20 +49,25 @@ export class NetworkRun {
 
   async run(): Promise<void> {
     const { faults } = this.#cluster.settings
-    await this.#episode('founding', () => this.#found())
-    if (faults.has('slowEverywhere')) await this.#episode('slowEverywhere', () => this.#slowEverywhere())
+    await this.episode('founding', () => this.found())
+    if (faults.has('slowEverywhere')) await this.episode('slowEverywhere', () => this.#slowEverywhere())
     for (const fault of MEMBER_FAULTS) {
       for (const place of ['atLeader', 'atFollower'] as const) {
         if (!faults.has(fault) || !faults.has(place)) continue
-        const followers = this.#world.hosts.filter(({ isLeading }) => !isLeading)
-        const victim = place === 'atLeader' ? this.#leader : this.#prng.pick(followers)
-        await this.#episode(`${fault} ${place}`, () => this.#strike(fault, victim))
+        const directions = this.#prng.pick([BOTH_WAYS, BOTH_WAYS, ['in'], ['out']] as const)
+        await this.episode(`${fault} ${place}`, () =>
+          this.strike(fault, place, directions, this.#drawDefect(fault)),
+        )
       }
       if (faults.has(fault) && faults.has('atClients'))
-        await this.#episode(`${fault} atClients`, () => this.#strikeClientPort(fault))
+        await this.episode(`${fault} atClients`, () => this.strikeClientPort(this.#drawDefect(fault)))
     }
-    if (faults.has('backToBack')) await this.#episode('backToBack', () => this.#backToBack())
-    await this.#producers.drain(this.#leader)
+    if (faults.has('backToBack')) await this.episode('backToBack', () => this.backToBack())
+    await this.drain()
+  }
+
+  drain(): Promise<void> {
+    return this.#producers.drain(this.#leader)
   }
 
   get #leader(): Host {
@@ -72,12 +78,14 @@ export class NetworkRun {
     return Math.max(...this.#world.hosts.map(({ member }) => member.server.role.term))
   }
 
-  #episode(name: string, run: () => Promise<void>): Promise<void> {
+  /** Returns the time from the repair to the recovery. */
+  async episode(name: string, run: () => Promise<unknown>): Promise<number> {
     const [cluster, world] = [this.#cluster, this.#world]
-    return cluster.during(name, async () => {
+    let repairMs = 0
+    await cluster.during(name, async () => {
       await run()
+      repairMs = cluster.nowMs
       this.#tcp.heal()
-      await checkHealthy(world, this.#workstation)
       await cluster.until('every probation ends, and the preferred member leads again', LIMIT_MS, () =>
         world.hosts.every(
           ({ id, parts, isLeading }) =>
@@ -85,11 +93,13 @@ export class NetworkRun {
             (isLeading || cluster.settings.priorities?.has(id) !== true),
         ),
       )
+      await checkHealthy(world, this.#workstation)
       await converge(world)
     })
+    return cluster.nowMs - repairMs
   }
 
-  async #found(): Promise<void> {
+  async found(): Promise<void> {
     const { hosts } = this.#world
     for (const { member } of hosts) member.directory.shape = LOG_SHAPE
     const founders = hosts.map(({ peer, client }, at) => ({ id: nodeId(at + 1), peer, client }))
@@ -105,95 +115,89 @@ export class NetworkRun {
   async #slowEverywhere(): Promise<void> {
     const [{ hosts }, term] = [this.#world, this.#term]
     const bytesPerSecond = SENT_BYTES_PER_SECOND * this.#prng.pick([1, 1.25, 1.5])
-    for (const { peer } of hosts)
-      for (const direction of ['in', 'out'] as const) this.#tcp.impair(peer, direction, { bytesPerSecond })
+    for (const { peer } of hosts) this.#impair(peer, { bytesPerSecond })
     await this.#producers.send(hosts, 3 * PHASE_MS)
     assert(this.#term === term, 'a uniformly slow group keeps its leader', { bytesPerSecond })
   }
 
-  async #strike(fault: MemberFault, victim: Host): Promise<void> {
-    const others = this.#world.hosts.filter((host) => host !== victim)
-    const entries = others.slice(this.#prng.below(2))
-    const [wasLeading, termBefore] = [victim.isLeading, this.#term]
-    const directions = this.#prng.pick([['in', 'out'], ['in', 'out'], ['in'], ['out']] as const)
-    const defect = this.#drawDefect(fault)
-    const facts = { fault, victim: victim.name, wasLeading, directions, ...defect }
-    if (defect === undefined) this.#tcp.stallOne(victim.peer)
-    else for (const direction of directions) this.#tcp.impair(victim.peer, direction, defect)
-
-    const pausing = this.#producers.send(entries, 2 * PHASE_MS)
-    await this.#cluster.sleep(PHASE_MS)
-    const term = this.#term
+  /**
+   * Keeps the defect until the group has adapted: in one phase, sends through each entry succeed without an election, and a
+   * defect that must be noticed is reported. Returns the longest pause of the sends in each phase.
+   */
+  async strike(
+    fault: MemberFault,
+    place: 'atLeader' | 'atFollower',
+    directions: readonly Direction[],
+    defect: Defect | undefined,
+  ): Promise<Strike & { readonly pausesMs: readonly number[] }> {
+    const [cluster, { hosts }] = [this.#cluster, this.#world]
+    const victim =
+      place === 'atLeader' ? this.#leader : this.#prng.pick(hosts.filter((one) => !one.isLeading))
+    const entries = hosts.filter((host) => host !== victim).slice(this.#prng.below(2))
     // A follower sends too little to notice a lack of outgoing bandwidth.
     const isNoticed = fault === 'blackHole' || (fault === 'trickle' && directions[0] === 'in')
-    const [pauseMs] = await Promise.all([pausing, isNoticed && this.#watchReadiness(victim, facts)])
-    assert(pauseMs <= RESUME_MS_MAX, 'sends resume while two members can talk', { ...facts, pauseMs })
-    assert(this.#term === term, 'the leadership stays away from a bad link', facts)
-    assert(wasLeading || term === termBefore, 'the link of a follower causes no election', facts)
-    if (isNoticed) await this.#checkReport(victim)
-  }
-
-  /**
-   * Probes a member for one phase. Only the leader can tell a bad link from a slow group, and its verdict must cross that link.
-   * Until the verdict arrives, a single heartbeat makes the member ready for a moment.
-   */
-  async #watchReadiness(victim: Host, facts: object): Promise<void> {
-    const cluster = this.#cluster
-    const parts = victim.parts ?? broken('the member runs')
-    const endMs = cluster.nowMs + PHASE_MS
-    let [unreadyMs, hasVerdict] = [cluster.nowMs, false]
-    for (; cluster.nowMs < endMs; await cluster.sleep(PROBE_MS)) {
-      const leader = this.#world.leaderOf(cluster)
-      hasVerdict ||= leader !== undefined && parts.link.transport.links.isBlamedBy(leader.id)
-      if (unready(parts) !== undefined) unreadyMs = cluster.nowMs
-      else assert(!hasVerdict, 'a member that has learned of its bad link is not ready again', facts)
-      assert(
-        cluster.nowMs - unreadyMs <= READY_MS_MAX,
-        'a member behind a bad link does not stay ready',
-        facts,
-      )
+    const [probes, pausesMs]: [Probe[], number[]] = [[this.#probe(victim)], []]
+    const facts = { fault, victim: victim.name, directions, ...defect, pausesMs }
+    const strike = { ...facts, isLasting: defect !== undefined, isNoticed, probes }
+    cluster.note(`strike: ${JSON.stringify(facts)}`)
+    this.#impair(victim.peer, defect, directions)
+    for (let isAdapted = false; !isAdapted;) {
+      assert(pausesMs.length * PHASE_MS < LIMIT_MS, 'a group adapts while two members can talk', facts)
+      const [term, first] = [this.#term, probes.length]
+      const sending = this.#producers.send(entries, PHASE_MS)
+      for (let ms = 0; ms < PHASE_MS; ms += PROBE_MS)
+        probes.push(await cluster.sleep(PROBE_MS).then(() => this.#probe(victim)))
+      const pauseMs = await sending
+      judgeStrike(strike)
+      isAdapted = pausesMs.push(pauseMs) > 1 && pauseMs < PHASE_MS && this.#term === term
+      if (!isAdapted || !isNoticed) continue
+      const [report = broken('status reports the group')] = await this.#workstation.status()
+      isAdapted = judgeReport(victim.id, report) && probes.slice(first).some(({ isReady }) => !isReady)
     }
+    return strike
   }
 
-  /** The leader's link fails just as that of a follower is repaired, while the follower is still on probation. */
-  async #backToBack(): Promise<void> {
+  /** The leader's link fails just as that of a follower is repaired, while the follower is still on probation. Returns the longest pause. */
+  async backToBack(): Promise<number> {
     const leader = this.#leader
     const followers = this.#world.hosts.filter((host) => host !== leader)
-    const impair = ({ peer }: Host, defect: Defect): void => {
-      for (const direction of ['in', 'out'] as const) this.#tcp.impair(peer, direction, defect)
-    }
-    impair(this.#prng.pick(followers), { bytesPerSecond: SENT_BYTES_PER_SECOND * 0.05 })
+    this.#impair(this.#prng.pick(followers).peer, { bytesPerSecond: SENT_BYTES_PER_SECOND * 0.05 })
     await this.#producers.send([leader], PHASE_MS)
     this.#tcp.heal()
-    impair(leader, { segmentBytesMax: 512 })
-    const pauseMs = await this.#producers.send(followers, PHASE_MS)
-    assert(pauseMs <= BACK_TO_BACK_MS_MAX, 'a repaired link is an alternative at once', { pauseMs })
+    this.#impair(leader.peer, { segmentBytesMax: 512 })
+    return this.#producers.send(followers, PHASE_MS)
   }
 
-  async #strikeClientPort(fault: MemberFault): Promise<void> {
+  /** Every send must succeed. Returns the duration of the slowest. */
+  async strikeClientPort(defect: Defect | undefined): Promise<number> {
     const cluster = this.#cluster
     const producer = new RemoteProducer(cluster, this.#tcp, this.#world.hosts, this.#producers)
     await producer.send()
-    const defect = this.#drawDefect(fault)
-    if (defect === undefined) this.#tcp.stallOne(producer.address)
-    else for (const direction of ['in', 'out'] as const) this.#tcp.impair(producer.address, direction, defect)
+    this.#impair(producer.address, defect)
+    let longestMs = 0
     for (let count = 0; count < 5; count++) {
       const startMs = cluster.nowMs
       await producer.send()
-      assert(cluster.nowMs - startMs <= RESUME_MS_MAX, 'a client leaves a bad link', { fault, ...defect })
+      longestMs = Math.max(longestMs, cluster.nowMs - startMs)
     }
+    return longestMs
   }
 
-  async #checkReport({ id }: Host): Promise<void> {
-    const [{ verdict, margin, findings, reasons } = broken('status reports the group')] =
-      await this.#workstation.status()
-    const links = findings.flatMap((one) => {
-      if (one.code === 'link-down') return one.peerIds.map((peerId) => [one.memberId, peerId])
-      return one.code === 'link-impaired' ? [[one.memberId, one.peerId]] : []
-    })
-    assert(verdict === 'degraded' && margin === 0, 'status counts no member behind a bad link', { reasons })
-    const isNamed = links.length > 0 && links.every((ends) => ends.includes(id))
-    assert(isNamed, 'status names the bad links, and no other', { reasons })
+  /** Without a defect, stalls one connection. */
+  #impair(address: string, defect: Defect | undefined, directions: readonly Direction[] = BOTH_WAYS): void {
+    if (defect === undefined) this.#tcp.stallOne(address)
+    else for (const direction of directions) this.#tcp.impair(address, direction, defect)
+  }
+
+  #probe({ id, isLeading, parts = broken('the member runs') }: Host): Probe {
+    const leader = isLeading ? undefined : this.#world.leaderOf(this.#cluster)
+    return {
+      term: this.#term,
+      isLeading,
+      isReady: unready(parts) === undefined,
+      isOnProbation: leader?.parts?.probation.isOnProbation(id) === true,
+      hasVerdict: leader !== undefined && parts.link.transport.links.isBlamedBy(leader.id),
+    }
   }
 
   #drawDefect(fault: MemberFault): Defect | undefined {
