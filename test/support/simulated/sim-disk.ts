@@ -289,7 +289,8 @@ export class SimDisk implements FolderDisk {
         await before('write', size)
         const hole = this.hasSparseFiles ? Math.max(0, position - inode.size) : 0
         const growth = Math.max(0, position + size - inode.size) - hole
-        const room = this.capacityBytes - this.usedBytes
+        const isUnlimited = this.capacityBytes === Number.MAX_SAFE_INTEGER
+        const room = isUnlimited ? Number.POSITIVE_INFINITY : this.capacityBytes - this.usedBytes
         inode.holeBytes += hole
         inode.write(chunks, position, growth > room ? Math.max(0, size - (growth - room)) : size)
         if (growth > room) throw new SimDiskError('ENOSPC')

@@ -84,40 +84,45 @@ export class GroupAccounts {
     const { command, machine } = step
     if (command.type === 'subscribe' && command.group === group.name && hasOwnStart(command, group))
       account.ownStarts.add(command.topic)
-    const subscribed = Array.from(
-      group.subscriptions.byTopicId.keys(),
-      (id) => machine.topicById(id)?.queues ?? [],
-    )
-    for (const numbers of [group.consumers.keys(), group.pullOffsets.keys(), ...subscribed]) {
-      for (const number of numbers) {
-        const known = account.debts.get(number)
-        // The offsets of gRPC pull consumers are independent of the position that the first receive creates.
-        if (
-          known !== undefined &&
-          !(
-            known.isPulled &&
-            group.classic === undefined &&
-            group.consumers.has(number) &&
-            group.pullOffsets.has(number)
-          )
-        )
-          continue
-        const queue = this.#queues.get(number)
-        if (queue === undefined || cursorOf(group, queue) === undefined) continue
-        const source = step.machine.amqp.byGroup.get(group.id)?.fields.source
-        const cursor = Math.min(cursorOf(group, queue) ?? 0, latestStart(group, account, queue))
-        account.debts.set(number, {
-          groupId: group.id,
-          group: group.name,
-          queue,
-          source,
-          held: new Set(),
-          ended: new Set(),
-          cursor,
-          isPulled: false,
-        })
-      }
+    // This runs for every group after every command, so it allocates as little as it can.
+    const open = (_: unknown, number: number): void => this.#openDebt(step, group, account, number)
+    if (group.consumers.size > 0) group.consumers.forEach(open)
+    if (group.pullOffsets.size > 0) group.pullOffsets.forEach(open)
+    for (const topicId of group.subscriptions.byTopicId.keys()) {
+      for (const number of machine.topicById(topicId)?.queues ?? [])
+        if (!account.debts.has(number)) this.#openDebt(step, group, account, number)
     }
+  }
+
+  #openDebt({ machine }: Step, group: Group, account: GroupAccount, number: number): void {
+    const known = account.debts.get(number)
+    // The offsets of gRPC pull consumers are independent of the position that the first receive creates.
+    const isReplaced =
+      known?.isPulled === true &&
+      group.classic === undefined &&
+      group.consumers.has(number) &&
+      group.pullOffsets.has(number)
+    if (known !== undefined && !isReplaced) return
+    const queue = this.#queues.get(number)
+    const position = queue && cursorOf(group, queue)
+    if (queue === undefined || position === undefined) return
+    account.debts.set(number, {
+      groupId: group.id,
+      group: group.name,
+      queue,
+      source: machine.amqp.byGroup.get(group.id)?.fields.source,
+      held: new Set(),
+      ended: new Set(),
+      cursor: Math.min(position, latestStart(group, account, queue)),
+      isPulled: false,
+      // All debts have one shape, which keeps `#settle` fast.
+      hadPosition: false,
+      keptFrom: undefined,
+      storedMax: 0,
+      heldCount: -1,
+      keptSince: undefined,
+      orderedSince: undefined,
+    })
   }
 
   /** Adds the messages that the group has lost by this step to `lost`. Returns whether the position still exists. */
@@ -161,6 +166,8 @@ export class GroupAccounts {
         const facts = { group: debt.group, message: describe(copy), by: step.command.type }
         // A message that is in flight or parked stays kept, whatever offset the group stores.
         const wasPassed = (wasPulled || offset < Math.min(storedMax, keptFrom)) && offset >= start
+        if (wasPassed && !wasPulled && discharge === false)
+          this.#cluster.tally.add('accounted: passed by a forgotten offset')
         const hasEnded = discharge !== false || wasPassed || hasExpired(step, copy)
         assert(hasEnded, 'no kept message is lost', facts)
         if (copy.position < step.machine.floors.position)

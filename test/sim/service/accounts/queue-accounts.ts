@@ -91,6 +91,8 @@ export class QueueAccounts {
 
   #followGaps({ command }: Step, queue: QueueAccount, { gaps, minOffset }: QueueExtent): void {
     queue.isTrimmedWithGaps = queue.gaps.length > 0 && minOffset > queue.minOffset
+    // This runs for every queue after every command, and few queues ever have a gap.
+    if (gaps.length === 0 && queue.gaps.length === 0) return
     queue.justCut = gaps
       .flatMap(({ start, end }) => rangesOutside(queue.gaps, start, end))
       .flatMap(({ start, end }) => Array.from({ length: end - start }, (_, at) => start + at))
