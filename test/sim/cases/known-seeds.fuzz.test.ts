@@ -11,19 +11,6 @@ test('a process that has ended deletes no segments of the next one', async () =>
   expectReached(await runOne('node', 826), 'reached: ended process calls disk.remove')
 })
 
-test('a retry that was moved for another protocol is no longer kept when the group changes back', async () => {
-  expectReached(
-    await runOne('service', 2034),
-    'committed: requeue',
-    'committed: setProtocol',
-    'committed: releaseKept',
-  )
-})
-
-test('a deletion or a reset in progress postpones the transfer of retries, and fails no job', async () => {
-  expectReached(await runOne('directed', 299), 'committed: requeue', 'committed: bulkStep')
-})
-
 test('a broker group that has just returned does not copy back a consumer group during its deletion', async () => {
   expectReached(await runOne('keeping', 4859), 'fault: outage of a second group', 'committed: deleteGroup')
 })

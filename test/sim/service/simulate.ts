@@ -2,13 +2,16 @@
 import { Trace } from '../shared/trace.ts'
 import { Cluster } from './member/cluster.ts'
 import { initialFrames } from './member/initial-state.ts'
-import { drawServiceSettings, SERVICE_FAULTS } from './settings.ts'
+import { drawServiceSettings, SERVICE_FAULTS, type ServiceSettings } from './settings.ts'
 import { statusOf } from './checks/status.ts'
 
 /** Runs a scenario on a healthy group, which must be healthy again afterwards. That includes equal digests. */
-export async function simulate(scenario: (cluster: Cluster) => Promise<void>): Promise<void> {
+export async function simulate(
+  scenario: (cluster: Cluster) => Promise<void>,
+  settings: Partial<ServiceSettings> = {},
+): Promise<void> {
   const cluster = new Cluster(
-    { ...drawServiceSettings(1, SERVICE_FAULTS), priorities: new Map() },
+    { ...drawServiceSettings(1, SERVICE_FAULTS), priorities: new Map(), ...settings },
     new Trace(0),
   )
   const healthy = (): Promise<void> =>
