@@ -34,8 +34,6 @@ export interface MemberQueriesOptions {
   readonly readIndex: () => Promise<LogIndex>
   readonly rebuilds: Rebuilds
   readonly clock: Clock
-  /** As in `QueryAdminOptions`. */
-  readonly timeout?: (ms: number) => AbortSignal
   readonly logger: Logger
 }
 
@@ -65,7 +63,7 @@ export class MemberQueries {
       view: machine,
       reader,
       readIndex: options.readIndex,
-      timeout: options.timeout ?? ((ms) => AbortSignal.timeout(ms)),
+      timeout: (ms) => AbortSignal.timeout(ms),
       waitApplied: (applied, signal) => log.waitApplied(applied, signal),
       bodiesFrom: (position) => log.retained.bodiesFrom(position),
       bodyAround: (position) => log.retained.bodyAround(position),

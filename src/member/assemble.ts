@@ -236,6 +236,7 @@ export async function assemble(
       relay: frontEnds,
       schedule: platform.schedule,
       activeMs: platform.activeMs,
+      limits: platform.limits,
       host,
     }),
     brokerEvents,

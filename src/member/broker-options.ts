@@ -8,6 +8,7 @@ import { examineRows } from '../broker/api/state.ts'
 import { Raft } from '../raft/index.ts'
 import type { PeerLink } from '../routing/peer-link.ts'
 import { CLOCK_CALL, SPACE_CALL } from '../routing/replication-calls.ts'
+import type { Platform } from './platform.ts'
 import type { MemberStorage } from './storage.ts'
 import {
   APPEND_BYTES_MAX,
@@ -30,6 +31,7 @@ export interface BrokerParts {
   readonly host: BrokerOptions['host']
   readonly schedule: NonNullable<BrokerOptions['schedule']>
   readonly activeMs: NonNullable<BrokerOptions['activeMs']>
+  readonly limits: Platform['limits']
   readonly linkVerdicts: NonNullable<BrokerOptions['linkVerdicts']>
   readonly memory: NonNullable<BrokerOptions['memory']>
 }
@@ -78,6 +80,7 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     relay,
     schedule: parts.schedule,
     activeMs: parts.activeMs,
+    ...parts.limits,
     memory,
     firstUser: () => (firstUserFile === undefined ? undefined : readCredentialsFile(firstUserFile)),
   }

@@ -1,6 +1,7 @@
 /** What a member takes from its process besides its clock and its storage. The simulator supplies its own. */
 import { randomInt } from 'node:crypto'
 import type { IndexStore } from '../admin/member-queries.ts'
+import type { BrokerOptions } from '../broker/api/lifecycle.ts'
 import { PROCESS_MEMORY, type ProcessMemory } from './memory/process-memory.ts'
 
 export interface Platform {
@@ -14,6 +15,8 @@ export interface Platform {
   readonly vmGeneration?: (() => Promise<string>) | undefined
   /** Default: LevelDB in the data directory. */
   readonly indexStore?: IndexStore
+  /** Replaces limits of the broker that a short simulation would never reach. */
+  readonly limits?: Pick<BrokerOptions, 'turnUnits' | 'groupIdleMs'>
 }
 
 export const NODE_PLATFORM: Platform = {

@@ -218,6 +218,10 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
         'test/frontends/mqtt/admin and test/frontends/amqp/admin use them through their services',
       ] as const,
   ),
+  [
+    'core/holder/client-access.ts',
+    'test/frontends/mqtt/access and test/frontends/amqp/access sign in with it',
+  ],
   ['broker/restore/copied-spans.ts', 'test/ops/resend exports moved, forwarded and resent messages'],
   ['admin/mqtt-totals.ts', 'test/frontends/mqtt/admin uses it through its service'],
   ...[

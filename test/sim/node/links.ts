@@ -55,7 +55,6 @@ export class Links {
   readonly #prng: Prng
   readonly #lines = new Map<number, Line>()
   readonly #cut = new Set<number>()
-  readonly #delaysUs = new Map<NodeId, number>()
   /** Faults other than cuts occur only while this is set. */
   isFaulty = false
 
@@ -86,11 +85,6 @@ export class Links {
 
   cut(from: NodeId, to: NodeId): void {
     this.#cut.add(keyOf(from, to))
-  }
-
-  /** Adds a latency to the messages for a member, until it is set to 0. */
-  delayTo(id: NodeId, us: number): void {
-    this.#delaysUs.set(id, us)
   }
 
   heal(): void {
@@ -138,7 +132,7 @@ export class Links {
       })
       return
     }
-    const due = Math.max(this.#scheduler.now + takes + (this.#delaysUs.get(line.to) ?? 0), line.lastArrival)
+    const due = Math.max(this.#scheduler.now + takes, line.lastArrival)
     line.lastArrival = due
     line.waiting.push({ due, body })
     this.#scheduler.at(due, () => {

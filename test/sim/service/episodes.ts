@@ -165,22 +165,19 @@ function outage(context: EpisodeContext): Promise<void> {
 
 function partition(context: EpisodeContext): Promise<void> {
   const { cluster, prng } = context
-  const { id } = pickMember(context)
+  const host = cluster.hostOf(pickMember(context))
   return cluster.during('partition', async () => {
-    for (const other of cluster.ids) {
-      cluster.links.cut(id, other)
-      cluster.links.cut(other, id)
-    }
+    cluster.network.isolate(host)
     await cluster.sleep(prng.below(10_000, 500))
-    cluster.links.heal()
+    cluster.network.heal()
   })
 }
 
 function breaks({ cluster, prng }: EpisodeContext): Promise<void> {
   return cluster.during('unreliable links', async () => {
-    cluster.links.isFaulty = true
+    cluster.network.isUnreliable = true
     await cluster.sleep(prng.below(15_000, 5000))
-    cluster.links.isFaulty = false
+    cluster.network.isUnreliable = false
   })
 }
 

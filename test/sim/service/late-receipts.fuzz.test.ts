@@ -1,7 +1,6 @@
 /** Late acknowledgements and changes through the gRPC front end of a follower, with and without the header of our clients. */
 import { expect, test } from 'vitest'
 import { LAST_ATTEMPT_GRACE_MS } from '../../../src/base/limits.ts'
-import { Prng } from '../../../src/base/prng.ts'
 import { plainPolicy } from '../../../src/broker/machine/catalog/group-policy.ts'
 import {
   MESSAGE_TYPE_FIFO,
@@ -15,10 +14,9 @@ import { OWN_CLIENT_HEADER } from '../../../src/rpc/own-client-headers.ts'
 import { draftMessage, sendBytes, systemOf, v2 } from '../../frontends/grpc/support/facade-world.ts'
 import { readItems, receiveBytes } from '../../frontends/grpc/support/receive-world.ts'
 import type { Cluster } from './member/cluster.ts'
-import { FrontEnd } from './member/front-end.ts'
+import { callMessaging } from './clients/grpc-client.ts'
 import { simulate } from './simulate.ts'
 
-const NEVER = new AbortController().signal
 const OWN = { [OWN_CLIENT_HEADER]: '1' }
 const STOCK = {}
 const EXPIRED_MS = 13_000
@@ -101,16 +99,14 @@ async function prepare(cluster: Cluster, kind: string, attemptsMax: number) {
     const group = { name, start: { from: 'earliest' }, ...plainPolicy(attemptsMax), fifo: kind === 'fifo' }
     await server.propose(encodeCommand({ type: 'createGroup', ...group }))
   }
-  const environment = { cluster, prng: new Prng(1), frontEnds: new Map() }
-  for (const member of cluster.members)
-    environment.frontEnds.set(member.id, new FrontEnd(environment, member))
+  cluster.network.hasStalls = true
   const call = (
     name: string,
-    request: Uint8Array,
+    request: Buffer,
     headers: Record<string, string>,
   ): Promise<readonly Uint8Array[]> => {
     const follower = cluster.members.find((member) => member.service !== null && !member.server.leading)
-    return environment.frontEnds.get(follower?.id).call(name, request, NEVER, headers)
+    return callMessaging(follower?.service, name, request, { headers })
   }
   const ask = async (name: string, request: object, headers: Record<string, string>): Promise<number> => {
     const [reply] = await call(name, v2(`${name}Request`).encode(request), headers)

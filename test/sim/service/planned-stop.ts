@@ -8,7 +8,7 @@ import { draftMessage, sendBytes, v2 } from '../../frontends/grpc/support/facade
 import { readItems, receiveBytes } from '../../frontends/grpc/support/receive-world.ts'
 import { Trace } from '../shared/trace.ts'
 import { Cluster } from './member/cluster.ts'
-import { FrontEnd } from './member/front-end.ts'
+import { callMessaging } from './clients/grpc-client.ts'
 import { initialFrames } from './member/initial-state.ts'
 import type { ServiceMember } from './member/member.ts'
 import { drawServiceSettings } from './settings.ts'
@@ -66,7 +66,6 @@ export async function runPlannedStop(
 class Run {
   readonly cluster: Cluster
   readonly prng: Prng
-  readonly frontEnds = new Map()
   readonly #scenario: StopScenario
   readonly #sent: string[] = []
   readonly #received = new Set<string>()
@@ -75,6 +74,9 @@ class Run {
   readonly #failedCalls: string[] = []
   /** The members in the order in which clients try them. */
   #addresses: readonly ServiceMember[] = []
+  /** The member that has told its clients to connect elsewhere. */
+  #leaving: ServiceMember | undefined
+  readonly #calls = new Map<Promise<unknown>, ServiceMember>()
   #sendCount = 0
   #isSending = false
 
@@ -92,7 +94,7 @@ class Run {
     await this.#healthy()
     await leader.service.admin.createTopic(TOPIC.name, MESSAGE_TYPE_NORMAL, 8)
     await leader.service.broker.operations.contact(GROUP.name, [TOPIC.name], 'client')
-    for (const member of cluster.members) this.#serve(member)
+    cluster.network.hasStalls = true
     const stopped = this.#scenario.stopped === 'leader' ? leader : follower
     const others = cluster.members.filter((member) => member !== stopped)
     this.#addresses = this.#scenario.clientsOn === 'another member' ? others : [stopped, ...others]
@@ -105,7 +107,7 @@ class Run {
       const sending = this.#send()
       await cluster.sleep(prng.below(200, 100))
       const startMs = cluster.nowMs
-      await this.frontEnds.get(stopped.id).stop()
+      await this.#stop(stopped)
       stopMsMax = Math.max(stopMsMax, cluster.nowMs - startMs)
       this.#isSending = false
       await sending
@@ -114,7 +116,7 @@ class Run {
       await this.#missingAfter(2 * INVISIBLE_S * 1000)
       stopped.start()
       await this.#healthy()
-      this.#serve(stopped)
+      this.#leaving = undefined
       // The clients reconnect, so that their next polls go to the first address.
       for (const poll of this.#polls) poll.abort()
     }
@@ -122,8 +124,18 @@ class Run {
     return { delayed, lost, duplicated: this.#duplicated, failedCalls: this.#failedCalls, stopMsMax }
   }
 
-  #serve(member: ServiceMember): void {
-    this.frontEnds.set(member.id, new FrontEnd(this, member))
+  /** The steps of `Member.close` that concern messages. That method cannot run here, because it closes real ports. */
+  async #stop(member: ServiceMember): Promise<void> {
+    const { broker, rollbacks, messaging } = member.service.parts
+    broker.log.requests.stopping()
+    rollbacks.observe()
+    await broker.log.handOver(NEVER)
+    this.#leaving = member
+    messaging.endPolls()
+    await Promise.all([...this.#calls].flatMap(([call, callee]) => (callee === member ? call : [])))
+    await messaging.close()
+    await broker.close()
+    member.stop(false)
   }
 
   #healthy(): Promise<void> {
@@ -175,9 +187,11 @@ class Run {
     }
   }
 
-  async #call(name: string, request: Uint8Array, signal = NEVER): Promise<readonly Uint8Array[]> {
+  async #call(name: string, request: Buffer, signal = NEVER): Promise<readonly Uint8Array[]> {
     await this.cluster.sleep(this.prng.below(2000, 100) / 1000)
-    const listening = this.#addresses.map(({ id }) => this.frontEnds.get(id)).find((one) => one?.isListening)
-    return listening.call(name, request, signal)
+    const member = this.#addresses.find((one) => one !== this.#leaving)
+    const call = callMessaging(member.service, name, request, { signal })
+    this.#calls.set(call, member)
+    return call.finally(() => this.#calls.delete(call))
   }
 }

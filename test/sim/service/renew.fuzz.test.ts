@@ -1,6 +1,5 @@
 /** A message that a client of a follower holds is renewed while that client lives, also through the death of the leader. */
 import { expect, test } from 'vitest'
-import { Prng } from '../../../src/base/prng.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
 import type { Status } from '../../../src/rpc/generated/apache-definition.ts'
@@ -8,7 +7,8 @@ import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { draftMessage, sendBytes, v2 } from '../../frontends/grpc/support/facade-world.ts'
 import { readItems, receiveBytes } from '../../frontends/grpc/support/receive-world.ts'
 import type { Cluster } from './member/cluster.ts'
-import { FrontEnd } from './member/front-end.ts'
+import { callMessaging } from './clients/grpc-client.ts'
+import type { Service } from './member/member.ts'
 import { simulate } from './simulate.ts'
 
 const topic = { name: 'long' }
@@ -46,18 +46,17 @@ async function holdMessage(cluster: Cluster) {
   const [leader] = cluster.leaders
   await leader.service.admin.createTopic(topic.name, MESSAGE_TYPE_NORMAL, 1)
   await leader.service.broker.operations.contact(group.name, [topic.name], 'client')
-  const world = { cluster, prng: new Prng(1), frontEnds: new Map() }
-  for (const member of cluster.members) world.frontEnds.set(member.id, new FrontEnd(world, member))
-  const follower = (): FrontEnd =>
-    world.frontEnds.get(cluster.members.find((member) => member !== leader && !member.server.leading)?.id)
-  await follower().call('SendMessage', sendBytes(draftMessage({ topic })), NEVER)
+  cluster.network.hasStalls = true
+  const follower = (): Service =>
+    cluster.members.find((member) => member !== leader && !member.server.leading)?.service
+  await callMessaging(follower(), 'SendMessage', sendBytes(draftMessage({ topic })))
   const receive = receiveBytes({ group, messageQueue: { topic }, autoRenew: true })
-  const held = readItems(await follower().call('ReceiveMessage', receive, NEVER)).flatMap(
+  const held = readItems(await callMessaging(follower(), 'ReceiveMessage', receive)).flatMap(
     ({ message }) => message ?? [],
   )
   expect(held).toHaveLength(1)
   const ask = async (name: string, request: object): Promise<number> => {
-    const [reply] = await follower().call(name, v2(`${name}Request`).encode(request), NEVER)
+    const [reply] = await callMessaging(follower(), name, v2(`${name}Request`).encode(request))
     return v2<{ status: Status }>(`${name}Response`).decode(reply).status.code
   }
   const redeliveries: number[] = []

@@ -2,8 +2,10 @@
 import { assert } from '../../../src/base/assert.ts'
 import { onDefect } from '../../../src/base/health/defects.ts'
 import { messageOf } from '../../../src/base/errors.ts'
+import { NEWEST_LEVEL, SERVED_LEVEL } from '../../../src/broker/machine/levels.ts'
 import type { NodeVerdict } from '../node/node-seed.ts'
 import { seedCrypto } from '../shared/seeded-crypto.ts'
+import { simulateTimeouts } from '../shared/simulated-timeouts.ts'
 import { Trace } from '../shared/trace.ts'
 import { auditMember, runAudits } from './checks/audit.ts'
 import { GROUPS } from './clients/catalog.ts'
@@ -26,6 +28,7 @@ import { runYear } from './year/year.ts'
 /** No run lasts this long unless the simulator itself hangs. */
 const RUN_LIMIT_MS = 1_800_000
 const CONVERGE_LIMIT_MS = 60_000
+const STATUS_POLL_MS = 1000
 /** Without clients, the log may grow by at most `entriesMax` entries in `ms`. */
 const IDLE = { ms: 10_000, entriesMax: 100 }
 
@@ -43,6 +46,7 @@ export async function runServiceSeed(
   using _crypto = seedCrypto(settings.seed + 77)
   const trace = new Trace(keepLines)
   const cluster = new Cluster(settings, trace)
+  using _timeouts = hasOwnRun(settings) ? undefined : simulateTimeouts(cluster.clock)
   const progress = { committed: 0, terms: 0, isDone: false }
   let failure: string | null = null
   const unhandled = (error: unknown): void => cluster.scheduler.fail(error)
@@ -56,7 +60,7 @@ export async function runServiceSeed(
     }
   } catch (error) {
     failure = error instanceof Error ? (error.stack ?? error.message) : messageOf(error)
-    if (!hasPeerTransport(settings)) {
+    if (!hasOwnRun(settings)) {
       const { verdict, reasons } = statusOf(cluster)
       failure += `\n  status at that time: ${[verdict, ...reasons].join('; ')}`
     }
@@ -84,7 +88,7 @@ async function run(
   progress: { committed: number; terms: number; isDone: boolean },
 ): Promise<void> {
   const { settings, tally } = cluster
-  if (hasPeerTransport(settings)) {
+  if (hasOwnRun(settings)) {
     if (settings.hasNetworkFaults === true) await new NetworkRun(cluster).run()
     if (settings.hasPublicClients === true) await new ClientRun(cluster).run()
     if (settings.hasDiagnosis === true) await new DiagnosisRun(cluster).run()
@@ -97,6 +101,10 @@ async function run(
   }
   if (settings.faults.has('aged')) tally.add(`fault: counters near 2^${Math.log2(settings.boundary)}`)
   if (settings.faults.has('deadLetterFlood')) tally.add('fault: flood of dead letters')
+  if (settings.upgradeMs > 0) {
+    cluster.levelMax = SERVED_LEVEL
+    cluster.scheduler.at(settings.upgradeMs * 1000, () => void (cluster.levelMax = NEWEST_LEVEL))
+  }
   const conditions = conditionsOf(cluster)
   await cluster.restore(initialFrames(settings))
   for (const member of cluster.members) member.start()
@@ -114,7 +122,7 @@ async function run(
   })
 }
 
-function hasPeerTransport({
+function hasOwnRun({
   sites,
   year,
   keeping,
@@ -217,6 +225,7 @@ async function checkIdle(cluster: Cluster): Promise<void> {
     'a group without faults is healthy',
     CONVERGE_LIMIT_MS,
     () => statusOf(cluster).verdict === 'healthy',
+    STATUS_POLL_MS,
   )
 }
 

@@ -3,15 +3,12 @@ import { expect, test } from 'vitest'
 import { broken } from '../../../src/base/assert.ts'
 import { TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
 import { logIndex, term } from '../../../src/base/brand.ts'
-import { Prng } from '../../../src/base/prng.ts'
-import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { encodeAppend } from '../../../src/dledger/peers/message-codec.ts'
 import { Trace } from '../shared/trace.ts'
 import { Cluster } from './member/cluster.ts'
 import { initialFrames } from './member/initial-state.ts'
 import type { ServiceMember } from './member/member.ts'
 import { drawServiceSettings, SERVICE_FAULTS } from './settings.ts'
-import { Group } from './year/group.ts'
 
 type Fault = (cluster: Cluster, leader: ServiceMember, follower: ServiceMember) => Promise<void> | void
 
@@ -28,25 +25,22 @@ const revert: Fault = async (cluster, leader, follower) => {
   follower.start()
 }
 
-// The site, year and network rings start their members in the same way.
-for (const ring of ['service', 'year']) {
-  test.each([
-    ['a second leader', secondLeader, 'a term has one leader'],
-    ['a leader with another history', otherHistory, 'a leader has every committed entry'],
-    ['a divergence outside the Raft core', foreignRecord, 'a leader has every committed entry'],
-    ['a reverted follower', revert, 'taken for a rolled-back one'],
-  ])(`the ${ring} ring fails on %s`, async (_, fault, rule) => {
-    const settings = { ...drawServiceSettings(1, SERVICE_FAULTS), priorities: new Map(), upgradeMs: 0 }
-    const cluster = new Cluster(settings, new Trace(0))
-    const run = (ms: number): Promise<void> => cluster.scheduler.runTo(cluster.scheduler.now + ms * 1000)
-    cluster.spawn(ring === 'year' ? new Group(cluster, new Prng(1)).found(NEWEST_LEVEL) : start(cluster))
-    await run(5_000)
-    const leader = cluster.leaders[0] ?? broken('the group has a leader')
-    const follower = cluster.members.find((member) => member !== leader) ?? broken('the group has a follower')
-    cluster.spawn(Promise.resolve(fault(cluster, leader, follower)))
-    await expect(run(5_000)).rejects.toThrow(rule)
-  })
-}
+test.each([
+  ['a second leader', secondLeader, 'a term has one leader'],
+  ['a leader with another history', otherHistory, 'a leader has every committed entry'],
+  ['a divergence outside the Raft core', foreignRecord, 'a leader has every committed entry'],
+  ['a reverted follower', revert, 'taken for a rolled-back one'],
+])('a ring fails on %s', async (_, fault, rule) => {
+  const settings = { ...drawServiceSettings(1, SERVICE_FAULTS), priorities: new Map(), upgradeMs: 0 }
+  const cluster = new Cluster(settings, new Trace(0))
+  const run = (ms: number): Promise<void> => cluster.scheduler.runTo(cluster.scheduler.now + ms * 1000)
+  cluster.spawn(start(cluster))
+  await run(5_000)
+  const leader = cluster.leaders[0] ?? broken('the group has a leader')
+  const follower = cluster.members.find((member) => member !== leader) ?? broken('the group has a follower')
+  cluster.spawn(Promise.resolve(fault(cluster, leader, follower)))
+  await expect(run(5_000)).rejects.toThrow(rule)
+})
 
 async function start(cluster: Cluster): Promise<void> {
   await cluster.restore(initialFrames(cluster.settings))

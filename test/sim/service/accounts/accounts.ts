@@ -95,12 +95,18 @@ export class Accounts {
 
   #watchCommands(machine: BrokerMachine): void {
     const applyCommand = machine['applyCommand'].bind(machine)
+    const { rows } = machine['state']
     machine['applyCommand'] = (entry, start, end, position) => {
       if (machine.appliedIndex < (this.#appliedIndex ?? 0)) return applyCommand(entry, start, end, position)
       const appends: Parameters<AppendListener>[] = []
-      const unwatch = machine.watchAppends((...append) => void appends.push(append))
+      // A machine has one listener for appends, which is the message index.
+      const { onAppend } = rows
+      rows.onAppend = (...append) => {
+        appends.push(append)
+        onAppend?.(...append)
+      }
       const reply = applyCommand(entry, start, end, position)
-      unwatch()
+      rows.onAppend = onAppend
       try {
         const bytes = new Uint8Array(entry.buffer, entry.byteOffset + start, end - start)
         const command = this.#commandOf(machine, bytes, reply)

@@ -12,9 +12,12 @@ import { readStoredHeader } from '../../../../src/broker/machine/queue/stored-me
 import type { Cluster } from '../member/cluster.ts'
 import type { ServiceMember } from '../member/member.ts'
 import { keyOf } from '../clients/messages.ts'
+import { RAFT_TIMES } from '../settings.ts'
 import { statusOf } from './status.ts'
 
 const AUDIT_EVERY_MS = 6000
+/** The peer transport ends a connection after one election timeout of silence, which it counts in coarse ticks. */
+const SILENCE_NOTICED_MS = 2 * RAFT_TIMES.electionTicksMax * RAFT_TIMES.tickMs
 /** The messages read from each queue by a periodic audit. For the others, only the pointers are checked. */
 const READS_PER_QUEUE = 1
 
@@ -146,10 +149,10 @@ function checkStatus(cluster: Cluster): void {
   const { verdict } = statusOf(cluster)
   cluster.tally.add(`reached: status ${verdict}`)
   const unhealthy = cluster.members.filter(
-    ({ id, service }) =>
-      service === null ||
-      service.jobs.some((job) => job.problem !== undefined || cluster.watchdog.keepsFailing(job)) ||
-      cluster.ids.some((peer) => cluster.links.isCut(id, peer)),
+    (member) =>
+      member.service === null ||
+      member.service.jobs.some((job) => job.problem !== undefined || cluster.watchdog.keepsFailing(job)) ||
+      cluster.network.isolatedForMs(cluster.hostOf(member)) > SILENCE_NOTICED_MS,
   )
   assert(verdict !== 'healthy' || unhealthy.length === 0, 'status is not healthy while a member has a fault')
 }

@@ -24,6 +24,7 @@ import { encodeAppendBody } from '../../../../src/broker/machine/ledger/append-c
 import type { LedgerCommand } from '../../../../src/broker/machine/ledger/commands.ts'
 import { SettingsOperations } from '../../../../src/broker/settings/settings-operations.ts'
 import type { Service } from '../member/member.ts'
+import { ABSENT_GROUP } from './catalog.ts'
 import type { Operation, Scratch } from '../member/scratch.ts'
 import { LOG_SHAPE } from '../settings.ts'
 import { withdrawCopy } from '../../../../src/broker/catalog/unused-copies.ts'
@@ -31,7 +32,7 @@ import { withdrawCopy } from '../../../../src/broker/catalog/unused-copies.ts'
 const OWN_GROUP = 'simulated'
 /** One of the explorers' names, so that wildcard groups meet every other operation. */
 const WILDCARD_GROUP = 'g2'
-const BROKER_GROUPS = ['other', OWN_GROUP]
+const BROKER_GROUPS = [ABSENT_GROUP, OWN_GROUP]
 const TOPIC_TYPES = [
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_FIFO,
@@ -334,10 +335,12 @@ async function changeBrokerGroup(
   const name = prng.pick(BROKER_GROUPS)
   const known = machine.brokerGroups.groups.get(name)
   const members = [{ id: 1, peer: `${scratch.text()}:1`, client: `${scratch.text()}:2` }]
-  const group: KnownGroup = { name, clusterId: scratch.text(), members, state: 'active' }
+  // A member that finds another cluster id in its own record takes itself for restored, and waits for a rejoin.
+  const clusterId = name === OWN_GROUP ? cluster.record.clusterId : scratch.text()
+  const group: KnownGroup = { name, clusterId, members, state: 'active' }
   if (known === undefined) {
     // A join records the own group in the same entry as the others.
-    const own = machine.brokerGroups.own ?? { ...group, name: OWN_GROUP }
+    const own = machine.brokerGroups.own ?? { ...cluster.record, members }
     const recorded = name === OWN_GROUP ? [group] : [own, group]
     return void (await Promise.all(recorded.map((one) => clusterChanges.setGroup(one, OWN_GROUP))))
   }

@@ -113,3 +113,6 @@ export function hasLanes({ fifo, topic }: GroupPlan): boolean {
 function deadLettersOf(group: string): Pick<GroupPlan, 'topic' | 'deadLettersOf'> {
   return { topic: DEAD_LETTER_PREFIX + group, deadLettersOf: group }
 }
+
+/** The explorer records a broker group of this name, which has no members that run. */
+export const ABSENT_GROUP = 'other'

@@ -4,7 +4,7 @@
  */
 import type { Prng } from '../../../../src/base/prng.ts'
 import { ADMIN_OPERATIONS } from './admin-operations.ts'
-import { LITE_TOPIC } from './catalog.ts'
+import { ABSENT_GROUP, LITE_TOPIC } from './catalog.ts'
 import { CLIENT_OPERATIONS, endTransaction } from './client-operations.ts'
 import type { Cluster } from '../member/cluster.ts'
 import { type Operation, Scratch } from '../member/scratch.ts'
@@ -29,7 +29,8 @@ export class Explorer {
   }
 
   start(): void {
-    for (let user = 0; user < USERS; user++) this.#scratch.cluster.spawn(this.#run())
+    const users = Array.from({ length: USERS }, () => this.#run())
+    this.#scratch.cluster.spawn(Promise.all(users).then(() => this.#forgetAbsentGroup()))
     this.#scratch.cluster.spawn(this.#abandon())
   }
 
@@ -50,6 +51,13 @@ export class Explorer {
     const request = { requestKey: this.#scratch.key(), ...names, version: 1, start: null }
     await this.#scratch.cluster.retryOnLeader(({ broker }) => broker.lite.sync({ ...request, action: 'add' }))
     await this.#scratch.cluster.retryOnLeader(({ broker }) => broker.operations.contact('unused', [], 'gone'))
+  }
+
+  /** A cluster with an unreachable broker group does not become healthy. */
+  #forgetAbsentGroup(): Promise<void> {
+    return this.#scratch.cluster.retryOnLeader(async ({ broker }) => {
+      if (broker.brokerGroups.groups.has(ABSENT_GROUP)) await broker.clusterChanges.forgetGroup(ABSENT_GROUP)
+    })
   }
 
   async #run(): Promise<void> {

@@ -9,8 +9,7 @@ import type { AckMessageResponse, SendMessageResponse } from '../../../../src/rp
 import { sendBytes, v2 } from '../../../frontends/grpc/support/facade-world.ts'
 import { readItems, receiveBytes } from '../../../frontends/grpc/support/receive-world.ts'
 import type { Cluster } from '../member/cluster.ts'
-import { enforcedOn } from '../member/enforced-access.ts'
-import type { ServiceMember } from '../member/member.ts'
+import type { Service, ServiceMember } from '../member/member.ts'
 import { SCRATCH_KEY } from '../member/scratch.ts'
 
 export const INVISIBLE_MS = 10_000
@@ -23,7 +22,7 @@ export class GrpcClient {
   readonly #credentials: Credentials | undefined
   readonly #namespace: string | undefined
 
-  /** Only a client with credentials passes access control. */
+  /** While the members enforce access control, they refuse a client without credentials. */
   constructor(cluster: Cluster, credentials?: Credentials, namespace?: string) {
     this.#namespace = namespace
     this.#credentials = credentials
@@ -89,25 +88,43 @@ export class GrpcClient {
     const { service } = member
     if (service === null) return []
     const signature = this.#credentials && signatureHeaders(this.#credentials, this.#cluster.clock.wall())
-    const { methods } = signature === undefined ? service.core : enforcedOn(service)
-    const method = methods.find(({ path }) => path.endsWith(`MessagingService/${name}`))
-    const headers = { ...signature, 'x-mq-client-id': 'client', [NAMESPACE_HEADER]: this.#namespace }
-    const context = {
-      metadata: (key: string) => (headers as Record<string, string | undefined>)[key],
-      peer: 'client:1',
-      localAddress: 'member:2',
-      deadlineMono: service.clock.mono() + DEADLINE_MS,
-      signal,
-    }
-    const answer = await this.#cluster.callOn(service, async () => {
-      if (method?.type === 'unary') return [await method.handle(context, request)]
-      assert(method?.type === 'serverStream', 'the front end serves the method', { name })
-      const { items, onDelivered } = await method.handle(context, request)
-      onDelivered?.()
-      return items
-    })
+    const headers = { ...signature, [NAMESPACE_HEADER]: this.#namespace }
+    const options = { headers, signal, timeoutMs: DEADLINE_MS }
+    const answer = await this.#cluster.callOn(service, () => callMessaging(service, name, request, options))
     return answer?.value ?? []
   }
+}
+
+export interface CallOptions {
+  readonly headers?: Readonly<Record<string, string | undefined>>
+  readonly signal?: AbortSignal
+  readonly timeoutMs?: number
+}
+
+/** Calls a method of `MessagingService` at one member. Returns the response messages, or none of a stream that was cancelled. */
+export async function callMessaging(
+  { core, clock }: Service,
+  name: string,
+  request: Buffer,
+  { headers = {}, signal = new AbortController().signal, timeoutMs = 15_000 }: CallOptions = {},
+): Promise<readonly Uint8Array[]> {
+  const method = core.methods.find(({ path }) => path.endsWith(`MessagingService/${name}`))
+  const context = {
+    metadata: (key: string) => (key === 'x-mq-client-id' ? 'client' : headers[key]),
+    peer: 'client:1',
+    localAddress: 'member:2',
+    deadlineMono: clock.mono() + timeoutMs,
+    signal,
+  }
+  if (method?.type === 'unary') return [await method.handle(context, request)]
+  assert(method?.type === 'serverStream', 'the front end serves the method', { name })
+  const { items, onDelivered, onLost } = await method.handle(context, request)
+  if (signal.aborted) {
+    onLost?.(0)
+    return []
+  }
+  onDelivered?.()
+  return items
 }
 
 export function bodyOfSize(bytes: number): string {

@@ -12,6 +12,7 @@ import { MESSAGE_TYPE_NORMAL } from '../../../../src/broker/machine/catalog/topi
 import type { Step } from '../../../../src/broker/machine/mqtt/operations.ts'
 import { proposeSteps } from '../../../../src/broker/mqtt/mqtt-maintenance.ts'
 import type { Cluster } from '../member/cluster.ts'
+import { ABSENT_GROUP } from './catalog.ts'
 import { sendTo } from './messages.ts'
 
 const USERS = 2
@@ -157,7 +158,10 @@ export class MqttExplorer {
 async function relayStep({ machine, reader }: Broker): Promise<Step> {
   const { queue, minOffset: start = 0, nextOffset = 0 } = machine.mqtt.relayQueue ?? {}
   if (queue === undefined || start === nextOffset) {
-    const source = { name: 'other', clusterId: machine.brokerGroups.groups.get('other')?.clusterId ?? '' }
+    const source = {
+      name: ABSENT_GROUP,
+      clusterId: machine.brokerGroups.groups.get(ABSENT_GROUP)?.clusterId ?? '',
+    }
     return { type: 'relay', source, start: 0, end: machine.appliedIndex, messages: [] }
   }
   const stored = await reader.read(queue, queueOffset(start))

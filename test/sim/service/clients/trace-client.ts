@@ -1,11 +1,10 @@
 /** A client that asks random members to trace random messages. Its answers are judged when the clients have drained. */
-import { MemberQueries } from '../../../../src/admin/member-queries.ts'
+import type { MemberQueries } from '../../../../src/admin/member-queries.ts'
 import { assert } from '../../../../src/base/assert.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import { declareSubscription } from '../../../../src/broker/subscription/declare-subscription.ts'
 import type { TraceMessageRequest } from '../../../../src/rpc/generated/query-types.ts'
 import { callsOf } from '../../../../src/rpc/protos.ts'
-import { SimKv } from '../../../support/simulated/sim-kv.ts'
 import { TOPICS } from './catalog.ts'
 import type { Cluster } from '../member/cluster.ts'
 import type { Service } from '../member/member.ts'
@@ -33,7 +32,6 @@ export class TraceClient {
   readonly #producers: Producers
   readonly #prng: Prng
   readonly #answers: TraceAnswer[] = []
-  readonly #queries = new WeakMap<Service, Promise<MemberQueries>>()
 
   constructor(cluster: Cluster, producers: Producers) {
     this.#cluster = cluster
@@ -65,7 +63,7 @@ export class TraceClient {
   }
 
   async #ask(service: Service, topic: string): Promise<void> {
-    const queries = await this.#queriesOf(service)
+    const { queries } = service.parts
     const isProduced = TOPICS.some(({ name }) => name === topic)
     const question = isProduced ? this.#byId(topic) : await this.#byOffset(service, queries, topic)
     if (question === undefined) return
@@ -105,40 +103,5 @@ export class TraceClient {
       sentMs: 0,
       request: { messageId: '', topic, queueId, queueOffset, brokerGroups: [] },
     }
-  }
-
-  /** Each process builds its message index at its first question, outside the simulated disk. */
-  #queriesOf(service: Service): Promise<MemberQueries> {
-    const { broker, core, clock, rebuilds } = service
-    const timeout = (ms: number): AbortSignal => {
-      const controller = new AbortController()
-      clock.timer(ms, () => controller.abort())
-      return controller.signal
-    }
-    if (!this.#queries.has(service)) shareAppends(broker.machine)
-    const queries =
-      this.#queries.get(service) ??
-      MemberQueries.open({
-        dataFolder: '',
-        store: { open: async () => new SimKv(), destroy: async () => undefined, runWords: 1024 },
-        broker,
-        readIndex: () => core.caughtUp(timeout(10_000)).then(() => broker.machine.appliedIndex),
-        rebuilds,
-        clock,
-        timeout,
-        logger: broker.logger,
-      })
-    this.#queries.set(service, queries)
-    return queries
-  }
-}
-
-/** A machine has one listener for appends, but here both the accounts and the message index listen. */
-function shareAppends(machine: Service['broker']['machine']): void {
-  const listeners = new Set<Parameters<typeof machine.watchAppends>[0]>()
-  machine.watchAppends((...append) => listeners.forEach((listener) => listener(...append)))
-  machine.watchAppends = (listener) => {
-    listeners.add(listener)
-    return () => void listeners.delete(listener)
   }
 }

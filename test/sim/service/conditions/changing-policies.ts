@@ -14,6 +14,7 @@ import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import { textMessage, verdictOf } from '../../../support/clients/amqp-client.ts'
 import { DURABLE, withConnection } from '../clients/amqp-connection.ts'
 import type { Cluster } from '../member/cluster.ts'
+import { reloadAccess } from '../member/service-process.ts'
 import { GrpcClient } from '../clients/grpc-client.ts'
 import { keysIn } from '../clients/messages.ts'
 import type { Condition } from './condition.ts'
@@ -78,6 +79,7 @@ export class ChangingPolicies implements Condition {
       await this.#change({ change: 'createUser', requestId: '', name, type, secretKey, disabled: false })
     for (const resource of [RESOURCE, 'Group:*']) await this.#change(setPolicy(resource, 'Allow'))
     await cluster.operator.run('group create', ({ broker }) => broker.operations.contact(NAME, [NAME], NAME))
+    this.#setMode('enforce')
     this.#isRunning = true
     for (const client of [() => this.#device(), () => this.#subscriber(), () => this.#consumer()])
       cluster.spawn(this.#run(client))
@@ -95,6 +97,15 @@ export class ChangingPolicies implements Condition {
       await cluster.until(property, DELIVERY_LIMIT_MS, () => missing().length <= this.#countedLost(protocol))
     }
     this.#isRunning = false
+    this.#setMode('off')
+  }
+
+  /** The members of all broker groups must agree on the mode. */
+  #setMode(mode: Cluster['authMode']): void {
+    for (const host of this.#cluster.network.hosts) {
+      host.cluster.authMode = mode
+      if (host.member.service !== null) reloadAccess(host, host.member.service)
+    }
   }
 
   async #edit(revocation: ChangeRequest, grants: readonly ChangeRequest[]): Promise<void> {

@@ -6,8 +6,9 @@ import { RequestCode } from '../../../../src/frontends/classic/codes.ts'
 import type { Message } from '../../../../src/rpc/generated/apache-definition.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { Cluster } from '../member/cluster.ts'
+import { type ClassicRead, classicReads } from '../clients/classic-reads.ts'
 import { bodyOfSize, GrpcClient, INVISIBLE_MS } from '../clients/grpc-client.ts'
-import type { ServiceMember } from '../member/member.ts'
+import type { Service, ServiceMember } from '../member/member.ts'
 import type { Condition } from './condition.ts'
 
 export const READERS = ['receive', 'pull', 'classic pull', 'pop'] as const
@@ -33,6 +34,7 @@ export class DeliveringFollowers implements Condition {
   readonly #cluster: Cluster
   readonly #prng: Prng
   readonly #client: GrpcClient
+  readonly #classicReads = new WeakMap<Service, ClassicRead>()
   #serial = 0
 
   constructor(cluster: Cluster, prng: Prng) {
@@ -54,11 +56,17 @@ export class DeliveringFollowers implements Condition {
 
   async #untilReady(): Promise<void> {
     const cluster = this.#cluster
-    const isReady = ({ service }: ServiceMember): boolean => service?.core.deliveries.wantsReferences === true
+    const isReady = ({ service }: ServiceMember): boolean =>
+      service?.parts.deliveries.wantsReferences === true
     await cluster.until('every member asks for references again', LIMIT_MS, () =>
       cluster.members.every(isReady),
     )
+    for (const { service } of cluster.members) if (service !== null) this.#classicReadAt(service)
     await cluster.sleep(SETTLE_MS)
+  }
+
+  #classicReadAt(service: Service): ClassicRead {
+    return this.#classicReads.getOrInsertComputed(service, ({ parts }) => classicReads(parts))
   }
 
   async #round(reader: Reader, fault: Fault): Promise<void> {
@@ -72,11 +80,11 @@ export class DeliveringFollowers implements Condition {
     }
     const [leader] = cluster.leaders
     const follower = prng.pick(cluster.members.filter((member) => member !== leader))
-    const deliveries = follower.service?.core.deliveries
+    const deliveries = follower.service?.parts.deliveries
     assert(leader !== undefined && deliveries !== undefined, 'the group is whole between rounds')
     await this.#read(reader, follower, topic)
 
-    if (fault !== 'no fault') cluster.links.delayTo(follower.id, LAG_MS * 1000)
+    const endLag = fault === 'no fault' ? undefined : delayRaft(follower)
     const sent = await this.#send(leader, topic)
     const [before, client] = [{ ...deliveries.counts }, new AbortController()]
     const resolve = deliveries.resolve.bind(deliveries)
@@ -85,7 +93,7 @@ export class DeliveringFollowers implements Condition {
       if (fault === 'cancellation') client.abort()
       if (fault === 'killed leader') leader.stop(prng.chance(0.5))
       if (fault === 'killed follower') follower.stop(prng.chance(0.5))
-      cluster.links.delayTo(follower.id, 0)
+      endLag?.()
     }
     deliveries.resolve = (...reply) => {
       deliveries.resolve = resolve
@@ -127,10 +135,12 @@ export class DeliveringFollowers implements Condition {
   async #checkCut(leader: ServiceMember, follower: ServiceMember, topic: string): Promise<void> {
     const fields = { consumerGroup: topic, topic, queueId: 0, maxMsgNums: 32, queueOffset: 0, sysFlag: 4 }
     const pull = async ({ service }: ServiceMember, maxMsgBytes: number): Promise<[number, unknown]> => {
-      const answer = await service?.core.classicRead({
-        code: RequestCode.PULL_MESSAGE,
-        fields: { ...fields, maxMsgBytes },
-      })
+      const answer =
+        service &&
+        (await this.#classicReadAt(service)({
+          code: RequestCode.PULL_MESSAGE,
+          fields: { ...fields, maxMsgBytes },
+        }))
       return [answer?.body.length ?? 0, answer?.fields['nextBeginOffset']]
     }
     const [bytes] = await pull(leader, 0)
@@ -167,7 +177,8 @@ export class DeliveringFollowers implements Condition {
         ? { code: RequestCode.POP_MESSAGE, fields: { ...names, invisibleTime: INVISIBLE_MS, pollTime: 500 } }
         : { code: RequestCode.PULL_MESSAGE, fields: { ...names, queueOffset: 0, sysFlag: 4 } }
     const { service } = member
-    const answer = service && (await this.#cluster.callOn(service, ({ core }) => core.classicRead(request)))
+    const answer =
+      service && (await this.#cluster.callOn(service, () => this.#classicReadAt(service)(request)))
     if (!answer) return []
     const { body, fields, remark } = answer.value
     const seen: Seen[] = []
@@ -181,6 +192,22 @@ export class DeliveringFollowers implements Condition {
     }
     return seen
   }
+}
+
+/** Delays the Raft messages for a member, but not its calls, until the result is called. The messages stay in order. */
+function delayRaft({ server, service }: ServiceMember): () => void {
+  assert(service !== null, 'the follower runs')
+  const { clock } = service
+  const received = server.received.bind(server)
+  const waiting: (() => void)[] = []
+  let [lagMs, dueMs] = [LAG_MS, 0]
+  server.received = (from, body) => {
+    if (lagMs === 0 && waiting.length === 0) return received(from, body)
+    dueMs = Math.max(dueMs, clock.mono() + lagMs)
+    waiting.push(() => received(from, body))
+    clock.timer(dueMs - clock.mono(), () => waiting.shift()?.())
+  }
+  return () => void (lagMs = 0)
 }
 
 function seenOf(message: Message): Seen {

@@ -17,7 +17,6 @@ import type { Prng } from '../../../../src/base/prng.ts'
 import { readBackup, type BackupFrame } from '../../../../src/dledger/snapshot/backup-frames.ts'
 import type { Cluster } from '../member/cluster.ts'
 import { DataDirectory, streamOf } from '../member/data-directory.ts'
-import { recordOf } from '../member/member-core.ts'
 import type { Service } from '../member/member.ts'
 import { LOG_SHAPE } from '../settings.ts'
 import { stub } from '../checks/status.ts'
@@ -50,18 +49,18 @@ export class LiveBackups implements Condition {
   /** Loses all members and restores the newest backup. The links are cut first, so that it lacks nothing acknowledged. */
   async episode(): Promise<void> {
     const cluster = this.#cluster
-    const { members, ids, links, watchdog } = cluster
+    const { members, hosts, network, watchdog } = cluster
     await this.#backUpAny()
     await cluster.during('restore from a live backup', async () => {
       for (const endMs = cluster.nowMs + LIMIT_MS; ; await cluster.sleep(5000)) {
         assert(cluster.nowMs < endMs, 'a running member can be backed up')
-        for (const from of ids) for (const to of ids) links.cut(from, to)
+        for (const host of hosts) network.isolate(host)
         await cluster.sleep(1500)
         const newest = members.find(
           ({ service }) => service?.broker.machine.appliedIndex === watchdog.appliedIndex,
         )
         const backup = newest?.service && (await this.#backUp(newest.service))
-        links.heal()
+        network.heal()
         if (backup?.last.index === watchdog.appliedIndex) break
       }
       for (const member of members) member.stop(true)
@@ -97,7 +96,9 @@ export class LiveBackups implements Condition {
     const { service } = this.#prng.pick(cluster.members)
     if (
       service === null ||
-      !(await cluster.callOn(service, ({ core }) => core.caughtUp(new AbortController().signal)))
+      !(await cluster.callOn(service, ({ parts }) =>
+        parts.admin.broker.caughtUp(new AbortController().signal),
+      ))
     )
       return
     const index = (await this.#backUp(service))?.last.index ?? appliedIndex
@@ -130,7 +131,7 @@ export class LiveBackups implements Condition {
     const cluster = this.#cluster
     const { broker, log, clock } = service
     const identity = { group: cluster.group, clusterId: `restored-${this.#restoreCount}` }
-    const members = (): never => stub(recordOf(cluster).members.map((one) => ({ ...one, role: 'voter' })))
+    const members = (): never => stub(cluster.record.members.map((one) => ({ ...one, role: 'voter' })))
     const member = { freeze: () => broker.log.snapshots.freeze(), log, identity, members, clock }
     const now = (): number => Math.max(broker.now(), clock.wall() - broker.clocks.state.offsetMs)
     const chunks: Uint8Array[] = []

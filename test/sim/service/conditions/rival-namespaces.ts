@@ -9,7 +9,6 @@ import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { Cluster } from '../member/cluster.ts'
 import { GrpcClient } from '../clients/grpc-client.ts'
 import { initialFrames } from '../member/initial-state.ts'
-import { recordOf } from '../member/member-core.ts'
 import type { Condition } from './condition.ts'
 
 const NAMESPACES = ['live', 'staging', 'test', '']
@@ -43,7 +42,7 @@ export class RivalNamespaces implements Condition {
     for (const own of this.#groups) {
       await own.operator.run('cluster join', async ({ broker }) => {
         for (const one of new Set([own, ...this.#groups]))
-          await broker.clusterChanges.setGroup(recordOf(one), own.group)
+          await broker.clusterChanges.setGroup(one.record, own.group)
       })
     }
   }

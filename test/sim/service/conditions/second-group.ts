@@ -5,7 +5,6 @@ import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { Cluster } from '../member/cluster.ts'
 import { GrpcClient, INVISIBLE_MS } from '../clients/grpc-client.ts'
 import { initialFrames } from '../member/initial-state.ts'
-import { recordOf } from '../member/member-core.ts'
 import type { ServiceMember } from '../member/member.ts'
 import { DISK_RESERVE_BYTES } from '../settings.ts'
 import type { Condition } from './condition.ts'
@@ -40,7 +39,7 @@ export class SecondGroup implements Condition {
       await own.operator.run('cluster join', async ({ broker }) => {
         await broker.operations.contact(TOPIC, [TOPIC], 'client')
         for (const one of new Set([own, ...groups]))
-          await broker.clusterChanges.setGroup(recordOf(one), own.group)
+          await broker.clusterChanges.setGroup(one.record, own.group)
       })
     }
     this.#first.spawn(this.#produce())

@@ -1,26 +1,29 @@
-/** The simulated broker group of the service ring: its members, links and time, and client calls to the leader. */
+/** A simulated broker group: its members, network and time, and client calls to the leader. */
 import { unsealedFrames } from '../../../../src/backup/unsealing.ts'
-import { assert } from '../../../../src/base/assert.ts'
+import { assert, broken } from '../../../../src/base/assert.ts'
 import { nodeId, type NodeId } from '../../../../src/base/brand.ts'
 import { utf8 } from '../../../../src/base/bytes.ts'
+import type { KnownGroup } from '../../../../src/base/cluster/broker-groups.ts'
 import { crc32 } from '../../../../src/base/crc32.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/ports.ts'
 import { Prng } from '../../../../src/base/prng.ts'
+import type { Broker } from '../../../../src/broker/broker.ts'
 import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import type { AuthConfig } from '../../../../src/config/config.ts'
 import type { Credentials } from '../../../../src/config/credentials-file.ts'
-import type { BackupFrame } from '../../../../src/dledger/snapshot/backup-frames.ts'
-import { Links } from '../../node/links.ts'
+import { type BackupFrame, tailOf } from '../../../../src/dledger/snapshot/backup-frames.ts'
 import { MemberClock } from '../../node/member-clock.ts'
-import { PeerCalls } from '../../node/peer-calls.ts'
 import { Scheduler } from '../../shared/scheduler.ts'
 import { checkLoggedHistory } from '../../shared/single-history.ts'
 import { Tally } from '../../shared/tally.ts'
 import type { Trace } from '../../shared/trace.ts'
 import { Accounts } from '../accounts/accounts.ts'
-import { CallNetwork } from './call-network.ts'
 import { DataDirectory, streamOf } from './data-directory.ts'
-import { Holders } from './shared-holders.ts'
+import { holdersOf, type SiteHolders } from './holders.ts'
+import { Host } from './host.ts'
+import { Network } from './network.ts'
+import { openServiceProcess } from './service-process.ts'
 import { type Service, ServiceMember, type MemberEnvironment } from './member.ts'
 import { Operator } from '../clients/operator.ts'
 import { SendProbe } from '../clients/send-probe.ts'
@@ -39,10 +42,11 @@ export class Cluster implements MemberEnvironment {
   readonly ids: readonly NodeId[]
   readonly scheduler: Scheduler
   readonly tally: Tally
-  readonly network: CallNetwork
-  readonly links: Links
-  readonly calls: PeerCalls<ServiceMember>
   readonly members: readonly ServiceMember[]
+  /** A ring that replaces `openService` has its own hosts, network and holders. */
+  readonly hosts: readonly Host[]
+  readonly network: Network
+  readonly holders: SiteHolders
   /** The clock of the operator's tools. */
   readonly clock: MemberClock
   readonly operator = new Operator(this)
@@ -51,50 +55,42 @@ export class Cluster implements MemberEnvironment {
   readonly cleanups: (() => void)[] = []
   readonly accounts = new Accounts(this)
   readonly sightings = new TraceHistory(this)
-  readonly holders: Holders
   readonly watchdog = new Watchdog(this)
   /** The faults that have ended. */
   readonly faultPeriods: { readonly fault: string; readonly startMs: number; readonly endMs: number }[] = []
   /** The number of successful calls. */
   answered = 0
-  /** The format level that the members of a site or year ring take their peers to support. */
+  /** The format level that the members take their peers to support. */
   levelMax = NEWEST_LEVEL
-  checkTransaction: MemberEnvironment['checkTransaction'] = () => false
-  watch: MemberEnvironment['watch'] = (_, broker) => this.accounts.watch(broker)
-  openService: MemberEnvironment['openService']
+  /** Takes effect with `reloadAccess`, and at the next start. */
+  authMode: AuthConfig['mode'] = 'off'
+  /** Forwards a transaction check to a producer. Returns whether one was reached. */
+  checkTransaction: (topic: string, id: string, stored: Uint8Array) => boolean = () => false
+  /** Called for each process of a member, before it starts. */
+  watch: (member: ServiceMember, broker: Broker) => void = (_, broker) => this.accounts.watch(broker)
+  openService: MemberEnvironment['openService'] = (member, ports) =>
+    openServiceProcess(this.hostOf(member), ports)
   readonly #trace: Trace
   readonly #prng: Prng
   #faultsActive = 0
   #disturbedMs = 0
   #requestCount = 0
 
-  /** A further group shares the time, the tally and the call network of the `first`. */
+  /** A further group shares the time, the tally and the network of the `first`. */
   constructor(settings: ServiceSettings, trace: Trace, group = 'simulated', first?: Cluster) {
     this.settings = settings
     this.group = group
     this.ids = Array.from({ length: settings.nodeCount }, (_, at) => nodeId(at + 1))
     this.scheduler = first?.scheduler ?? new Scheduler()
     this.tally = first?.tally ?? new Tally(() => this.nowMs)
-    this.network =
-      first?.network ?? new CallNetwork(this.scheduler, settings.linkUs, new Prng(settings.seed + 9))
+    this.network = first?.network ?? new Network(this, trace)
     this.clock = new MemberClock(this.scheduler, 1)
     this.#trace = trace
     this.#prng = new Prng(settings.seed)
     this.members = this.ids.map((id) => new ServiceMember(id, this, this.#prng.split()))
-    this.holders = new Holders(this)
-    const members = new Map(this.members.map((member) => [member.id, member]))
-    const serverOf = (id: NodeId): ServiceMember['server'] | undefined => members.get(id)?.service?.broker.log
-    const users = {
-      isUp: (id: NodeId) => serverOf(id) !== undefined,
-      deliver: (from: NodeId, to: NodeId, body: Uint8Array) => {
-        trace.note([this.scheduler.now, from, to, body.byteLength], null)
-        serverOf(to)?.received(from, body)
-      },
-      broke: (from: NodeId, to: NodeId) => serverOf(from)?.unreachable(to),
-    }
-    const { scheduler } = this
-    this.links = new Links(settings, this.ids, scheduler, users, this.tally, this.#prng.split())
-    this.calls = new PeerCalls({ settings, scheduler, links: this.links, members, prng: this.#prng.split() })
+    this.hosts = this.members.map((member) => new Host(this, member, 'east'))
+    for (const host of this.hosts) this.network.add(host)
+    this.holders = holdersOf(this, new Prng(settings.seed + 7), { losesBatches: true })
   }
 
   /** True time since the start of the run. */
@@ -112,6 +108,16 @@ export class Cluster implements MemberEnvironment {
     return this.members.filter((member) => member.isUp && member.server.leading)
   }
 
+  /** This group as the directory of a cluster records it. */
+  get record(): KnownGroup {
+    const members = this.hosts.map(({ member: { id }, peer, client }) => ({ id, peer, client }))
+    return { name: this.group, clusterId: this.group, members, state: 'active' }
+  }
+
+  hostOf(member: ServiceMember): Host {
+    return this.hosts[member.id - 1] ?? broken('a member has a host')
+  }
+
   /** Another broker group, of one stopped member, that retains its messages for longer than a run lasts. */
   newGroup(name: string): Cluster {
     const retention = { hours: 72, bytes: undefined, awayBytes: 0 }
@@ -124,11 +130,15 @@ export class Cluster implements MemberEnvironment {
     return new Cluster({ ...this.settings, ...own }, this.#trace, name, this)
   }
 
-  /** Replaces the data directories of all members, which are stopped, with a restored backup. */
+  /** Replaces the data directories of all members, which are stopped, with a restored backup. The cluster id stays. */
   async restore(sealed: readonly BackupFrame[]): Promise<void> {
     const frames = await Array.fromAsync(unsealedFrames(streamOf(sealed), { holders: this.credentials }))
-    for (const member of this.members) {
-      member.directory = await DataDirectory.restore(frames, this.clock, this.loggerOf(member.id))
+    const [first] = frames
+    assert(first?.type === 'manifest', 'a backup starts with its manifest')
+    const founders = this.hosts.map(({ member: { id }, peer, client }) => ({ id, peer, client }))
+    for (const host of this.hosts) {
+      host.member.directory = await DataDirectory.restore(frames, this.clock, host.logger)
+      await host.identify(host.member.id, this.group, founders, tailOf(first.manifest).lastIndex)
     }
   }
 
@@ -137,11 +147,11 @@ export class Cluster implements MemberEnvironment {
   }
 
   /** Waits for a condition. After `limitMs`, the run fails with `property` as its message. */
-  async until(property: string, limitMs: number, holds: () => boolean): Promise<void> {
+  async until(property: string, limitMs: number, holds: () => boolean, pollMs = 200): Promise<void> {
     const endMs = this.nowMs + limitMs
     while (!holds()) {
       assert(this.nowMs < endMs, property, { limitMs, members: this.#describe() })
-      await this.sleep(200)
+      await this.sleep(pollMs)
     }
   }
 
@@ -203,6 +213,7 @@ export class Cluster implements MemberEnvironment {
     this.note(`fault ends: ${fault}`)
   }
 
+  /** Reports a leadership change. */
   disturbed(): void {
     this.#disturbedMs = this.nowMs
   }

@@ -28,7 +28,7 @@ import { SimKv } from '../../../support/simulated/sim-kv.ts'
 import { LOG_SHAPE } from '../settings.ts'
 
 /** Runs of the index are small, as segments are. */
-const INDEX_RUN_WORDS = 1024
+export const INDEX_RUN_WORDS = 1024
 
 export interface OpenOptions {
   readonly clock: Clock

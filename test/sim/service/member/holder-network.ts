@@ -1,11 +1,9 @@
-/** The production holder of one protocol on each simulated member, its calls to the leader, and the sockets of clients. */
+/** The production holder of one protocol on each simulated member, and the sockets of clients. */
 import type { Disturbance } from '../../../../jepsen-like/checkers/mqtt.ts'
 import type { Network, Wire } from '../../../../jepsen-like/clients/mqtt-device.ts'
-import { BrokerError } from '../../../../src/base/errors.ts'
 import type { Clock, Logger } from '../../../../src/base/ports.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
 import type { Broker } from '../../../../src/broker/broker.ts'
-import { proposeSteps } from '../../../../src/broker/mqtt/mqtt-maintenance.ts'
 import type { ClientStream, StreamReader } from '../../../../src/rpc/streams/client-stream.ts'
 import type { Cluster } from './cluster.ts'
 import type { Service, ServiceMember } from './member.ts'
@@ -13,8 +11,6 @@ import type { Service, ServiceMember } from './member.ts'
 const STALL_US_MAX = 40_000
 /** Small, so that a backlog blocks the socket. */
 const UNREAD_BYTES_MAX = 256
-const LATE_COPY_MS_MAX = 1_500
-const NEVER = new Promise<never>(() => undefined)
 
 interface Holder {
   accept(stream: ClientStream): StreamReader
@@ -24,10 +20,7 @@ interface Holder {
 export interface HolderParts {
   readonly member: ServiceMember
   readonly service: Service
-  /** Submits a batch to the leader's broker. */
-  readonly atLeader: <Reply>(submit: (leader: Broker) => Promise<Reply>) => Promise<Reply>
   readonly options: {
-    readonly member: string
     readonly random: () => number
     readonly clock: Clock
     readonly schedule: (run: () => void) => void
@@ -62,7 +55,6 @@ export class HolderNetwork implements Network {
         this.disturb(member)
         if (!losesPower) for (const reset of this.#hosts.get(member)?.resets ?? []) reset()
         this.#hosts.delete(member)
-        if (!losesPower) this.#reportExit(member)
       })
     }
   }
@@ -144,13 +136,6 @@ export class HolderNetwork implements Network {
     this.disturbances.push({ startMs: nowMs, endMs: nowMs, member: id })
   }
 
-  /** The running members see the exit, until the member starts again. */
-  #reportExit(member: ServiceMember): void {
-    for (const { service } of this.#cluster.members)
-      if (service !== null)
-        service.core.host.exitedMembers = () => (member.service === null ? [`simulated/${member.id}`] : [])
-  }
-
   #hostOf(member: ServiceMember, service: Service): Host {
     const { broker, clock } = service
     const host = this.#hosts.get(member) ?? {
@@ -158,9 +143,7 @@ export class HolderNetwork implements Network {
       holder: this.#openHolder({
         member,
         service,
-        atLeader: (submit) => this.#submit(member, service, submit),
         options: {
-          member: `simulated/${member.id}`,
           random: () => this.#prng.below(2 ** 48),
           clock,
           schedule: (run) => clock.timer(0, run),
@@ -173,37 +156,6 @@ export class HolderNetwork implements Network {
     return host
   }
 
-  /** Some replies are lost, and some batches reach a leader a second time much later. */
-  async #submit<Reply>(
-    member: ServiceMember,
-    service: Service,
-    submit: (leader: Broker) => Promise<Reply>,
-  ): Promise<Reply> {
-    const cluster = this.#cluster
-    if (member.service !== service) return NEVER
-    const submitAt = (leader: Service): Promise<Reply> => submitElecting(leader, submit)
-    if (this.#prng.chance(0.01))
-      cluster.spawn(
-        cluster
-          .sleep(this.#prng.below(LATE_COPY_MS_MAX))
-          .then(async () => void (await cluster.call(submitAt))),
-      )
-    const leaderId = service.broker.log.role.leader
-    if (leaderId === 0) throw new BrokerError('NO_LEADER', 'no leader is known')
-    const submitted = await cluster.calls.call(member.id, leaderId, (leader) =>
-      leader.service === null
-        ? undefined
-        : submitAt(leader.service).catch((error: unknown) => {
-            if (!(error instanceof BrokerError)) cluster.scheduler.fail(error)
-            throw error
-          }),
-    )
-    if (member.service !== service) return NEVER
-    if (this.#prng.chance(0.02))
-      throw new BrokerError('TIMEOUT', 'the reply was lost', { outcome: 'unknown' })
-    return submitted
-  }
-
   /** One direction of a socket: runs each arrival after a latency, in order. */
   #newLine(): (arrive: () => void) => void {
     const { scheduler, settings } = this.#cluster
@@ -213,19 +165,5 @@ export class HolderNetwork implements Network {
       lastArrival = Math.max(lastArrival + 1, scheduler.now + latencyUs)
       scheduler.at(lastArrival, arrive)
     }
-  }
-}
-
-/** While the explorer has recorded a second broker group, this one must be elected first. */
-async function submitElecting<Reply>(
-  { broker }: Service,
-  submit: (leader: Broker) => Promise<Reply>,
-): Promise<Reply> {
-  try {
-    return await submit(broker)
-  } catch (error) {
-    if (!(error instanceof BrokerError) || error.code !== 'WRONG_BROKER_GROUP') throw error
-    await proposeSteps(broker.log, [{ type: 'takeRole', epoch: broker.machine.mqtt.cluster.fields.epoch }])
-    throw new BrokerError('NO_LEADER', error.message)
   }
 }

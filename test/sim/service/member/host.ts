@@ -68,15 +68,26 @@ export class Host {
   /** Creates the data directory. `founders` is empty for a member that joins. */
   async install(id: NodeId, clusterId: string, founders: readonly MemberAddresses[]): Promise<void> {
     const { disk, shape } = this.member.directory
-    const { group, clock } = this.cluster
+    const { clock } = this.cluster
+    await (await MetaStore.open(disk, { create: true }, this.logger)).close()
+    await (await LogStore.open(disk, { ...shape, clock, create: true }, this.logger)).close()
+    await this.identify(id, clusterId, founders)
+  }
+
+  /** Completes a new or a restored data directory. `foundedAt` is the last index of the backup. */
+  async identify(
+    id: NodeId,
+    clusterId: string,
+    founders: readonly MemberAddresses[],
+    foundedAt = 0,
+  ): Promise<void> {
     this.id = id
     this.folderId = `${this.name}-${++this.#installCount}`
     this.listed = founders.length > 0 ? founders : [{ id, peer: this.peer, client: this.client }]
     this.isDeployed = true
-    await (await MetaStore.open(disk, { create: true }, this.logger)).close()
-    await (await LogStore.open(disk, { ...shape, clock, create: true }, this.logger)).close()
-    const identity = { clusterId, group, memberId: id, members: founders.map((one) => one.id) }
-    await IdentityStore.create(disk, identity, this.folderId)
+    const members = founders.map((one) => one.id)
+    const identity = { clusterId, group: this.cluster.group, memberId: id, members, foundedAt }
+    await IdentityStore.create(this.member.directory.disk, identity, this.folderId)
   }
 
   start(): void {

@@ -1,4 +1,4 @@
-/** One process of a member with a site: the production peer transport, `assemble` and front ends, started as in `Member`. */
+/** One process of a simulated member: the production peer transport, `assemble` and front ends, started as in `Member`. */
 import { BrokerError } from '../../../../src/base/errors.ts'
 import { CatalogAdmin } from '../../../../src/broker/catalog/catalog-admin.ts'
 import { examineRows } from '../../../../src/broker/load-machine.ts'
@@ -18,19 +18,22 @@ import { Journal } from '../../../../src/health/monitor/journal.ts'
 import { AccessSetup } from '../../../../src/member/access.ts'
 import { assemble, type MemberParts, type MemberSetup } from '../../../../src/member/assemble.ts'
 import { serveMethods } from '../../../../src/member/client-port.ts'
+import type { ProcessMemory } from '../../../../src/member/memory/process-memory.ts'
 import { openPeerPort } from '../../../../src/member/peer-port.ts'
+import type { Platform } from '../../../../src/member/platform.ts'
 import { memberFacts } from '../../../../src/member/report.ts'
 import type { MemberStorage } from '../../../../src/member/storage.ts'
 import { PeerLink } from '../../../../src/routing/peer-link.ts'
 import { SimKv } from '../../../support/simulated/sim-kv.ts'
-import type { ProcessPorts, Service } from './member.ts'
-import { processMemoryOf } from './member-core.ts'
+import type { ProcessPorts, Service, ServiceMember } from './member.ts'
 import { DISK_RESERVE_BYTES, LOG_SHAPE, RAFT_TIMES } from '../settings.ts'
 import { stub } from '../checks/status.ts'
 import type { Host } from './host.ts'
 
 const FRONT_ENDS = [proxyFrontEnd, mqttFrontEnd, amqpFrontEnd, ledgerFrontEnd, adminFrontEnd]
-const VOLATILE_INDEX = { open: async () => new SimKv(), destroy: async () => undefined }
+/** With `smallSteps`, a deletion, reset or trim that removes more than this takes several commands. */
+const SMALL_STEP_COST = 8
+export const VOLATILE_INDEX = { open: async () => new SimKv(), destroy: async () => undefined }
 const NO_TLS = {
   mode: 'optional',
   certificates: { warnings: [] },
@@ -43,15 +46,18 @@ export interface ProcessWorld {
   /** Replaces keys of the member's configuration. */
   readonly config?: Partial<BrokerConfig>
   readonly vmGeneration?: (() => Promise<string>) | undefined
-  /** Forwards a transaction check to a producer. */
-  readonly checkTransaction: (id: string, stored: Uint8Array) => void
+  /** Replaces parts of the simulated platform. */
+  readonly platform?: Partial<Platform>
+  readonly hasSmallSteps?: boolean
+  /** Forwards a transaction check to a producer. Returns `false` if none was reached. */
+  readonly checkTransaction: (id: string, stored: Uint8Array, topic: string) => unknown
 }
 
 /** Resolves to `undefined` if the data directory is fenced. */
 export async function openProcess(
   host: Host,
   ports: ProcessPorts,
-  { sockets, checkTransaction, ...world }: ProcessWorld,
+  { sockets, checkTransaction, hasSmallSteps = false, ...world }: ProcessWorld,
 ): Promise<Service | undefined> {
   const { cluster, member, logger } = host
   const { clock, prng } = ports
@@ -65,17 +71,17 @@ export async function openProcess(
   }
   const storage = await openStorage(host, ports, link)
   if (storage === undefined || ports.isOver()) return undefined
+  if (hasSmallSteps)
+    Object.assign(Reflect.get(storage.machine, 'state'), { bulkStepCostMax: SMALL_STEP_COST })
   const parts = await assemble(setup, storage, link, memberFacts)
   const { broker, frontEnds } = parts
   for (const open of FRONT_ENDS) frontEnds.add(open(parts))
-  const check = async (_topic: string, id: string, stored: Uint8Array): Promise<boolean> => {
-    checkTransaction(id, stored)
-    return true
-  }
+  const check = async (topic: string, id: string, stored: Uint8Array): Promise<boolean> =>
+    checkTransaction(id, stored, topic) !== false
   // A public client gets its checks from the gRPC front end.
   if (cluster.settings.hasPublicClients !== true)
     frontEnds.add({ clients: null, checkRelay: () => ({ check }) })
-  const service = serviceOf(parts)
+  const service = serviceOf(parts, setup.access)
   cluster.watch(member, broker)
   cluster.watchdog.watch(member, broker, clock, service.jobs)
   const { signal } = new AbortController()
@@ -83,6 +89,7 @@ export async function openProcess(
   await openPeerPort(parts, signal)
   parts.groups.start()
   await broker.start()
+  parts.memberAccess.start()
   await frontEnds.inTurn((frontEnd) => frontEnd.start?.())
   parts.recoveryPoint.rounds.start()
   cluster.spawn(frontEnds.together((frontEnd) => frontEnd.run?.(signal)))
@@ -92,7 +99,7 @@ export async function openProcess(
 function setupOf(
   host: Host,
   ports: ProcessPorts,
-  { vmGeneration, config: changes }: Pick<ProcessWorld, 'vmGeneration' | 'config'>,
+  { vmGeneration, config: changes, platform }: Pick<ProcessWorld, 'vmGeneration' | 'config' | 'platform'>,
 ): MemberSetup {
   const { clock, prng, rebuilds, schedule, failed, snapshotReceived } = ports
   const { cluster, logger } = host
@@ -122,7 +129,22 @@ function setupOf(
       vmGeneration,
       memory: processMemoryOf(host.member),
       indexStore: cluster.settings.year === undefined ? VOLATILE_INDEX : host.member.directory.indexStore,
+      ...platform,
     },
+  }
+}
+
+function processMemoryOf(member: ServiceMember): ProcessMemory {
+  return {
+    sample: () => ({
+      heapBytes: member.heapBytes,
+      heapLimitBytes: Number.POSITIVE_INFINITY,
+      bufferBytes: 0,
+      anonymousBytes: member.heapBytes,
+    }),
+    collect: () => undefined,
+    shrink: () => undefined,
+    collectIncrementally: () => undefined,
   }
 }
 
@@ -177,13 +199,14 @@ async function openStorage(
   return { ...opened, disk, identity, configurations, rebuilds, lock: stub({}) }
 }
 
-function serviceOf(parts: MemberParts): Service {
+function serviceOf(parts: MemberParts, access: AccessSetup): Service {
   const { broker, storage, clock, ledgers } = parts
   const { checkpoint } = broker.log.retained
   return {
     parts,
     broker,
-    core: stub({ methods: serveMethods(parts).methods, host: {} }),
+    core: serveMethods(parts),
+    access,
     admin: new CatalogAdmin(broker.machine, broker.log, broker.settings.retention),
     ledgers,
     ledgerLeader: new LedgerLeader({

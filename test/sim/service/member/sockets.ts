@@ -24,6 +24,7 @@ export interface Stack extends Sockets {
 
 export interface Receiver {
   readonly destroyed: boolean
+  reset?(code: string): void
 }
 
 /** Sends in one direction of a connection. `arrive` is called for each piece of `bytes`, and at least once. */
@@ -102,13 +103,16 @@ export class SocketNetwork {
   }
 
   #lineOf(from: string, to: string): Flow {
-    const line = this.#lines.get(`${from} ${to}`) ?? this.#newLine(from, to)
+    const line = this.#lines.get(`${from} ${to}`) ?? this.newLine(from, to)
     this.#lines.set(`${from} ${to}`, line)
     return line
   }
 
-  /** One direction between two processes. Whatever is sent at one instant arrives in one event, which saves most events. */
-  #newLine(from: string, to: string): Flow {
+  /**
+   * One direction between two processes, by default for all their connections. Whatever is sent at one instant arrives in one
+   * event, which saves most events. `extraUs` adds to the latency of each event.
+   */
+  newLine(from: string, to: string, extraUs = (): number => 0): Flow {
     const { scheduler, prng, linkUs, isLinked } = this.#options
     let packets: Packet[] = []
     let [sentAt, due, isBlocked] = [-1, 0, false]
@@ -129,7 +133,7 @@ export class SocketNetwork {
     return (receiver, arrive, bytes = NO_BYTES) => {
       if (sentAt !== scheduler.now) {
         sentAt = scheduler.now
-        due = Math.max(due, sentAt + prng.below(linkUs, 50))
+        due = Math.max(due, sentAt + prng.below(linkUs, 50) + extraUs())
         scheduler.at(due, deliver)
       }
       packets.push({ due, receiver, arrive: () => arrive(bytes) })

@@ -12,9 +12,8 @@ import { stub } from '../checks/status.ts'
 
 export type ClassicRead = (request: Request) => Promise<Command>
 
-export function classicReads(
-  core: Pick<Core, 'ownId' | 'config' | 'broker' | 'messaging' | 'clock'>,
-): ClassicRead {
+/** Call it once for each process, also for one that only answers forwarded reads. */
+export function classicReads(core: Core): ClassicRead {
   const { ownId, broker, messaging, clock } = core
   messaging.serveClassic(stub({ broker, storeAddress: () => addressBytes(`10.0.0.${ownId}`, 1) }))
   const context = { broker, messaging, cluster: 'c', brokerName: core.config.group }
