@@ -81,9 +81,7 @@ function samples() {
 function sampledSimulations() {
   return [
     ...lane('service simulator', [simulation('sim-service', `${BACKGROUND_SIM} --ring service --seeds 5`, SAMPLE_SECONDS_MAX)]),
-    simulation('sim-year', `${BACKGROUND_SIM} --ring year --first 2 --seeds 3`, SAMPLE_SECONDS_MAX),
-    simulation('sim-keeping', `${BACKGROUND_SIM} --ring keeping --seeds 14`, SAMPLE_SECONDS_MAX),
-    simulation('sim-subscriptions', `${BACKGROUND_SIM} --ring subscriptions --seeds 2`, SAMPLE_SECONDS_MAX),
+    simulation('sim-delivery', `${BACKGROUND_SIM} --ring delivery --seeds 50`, SAMPLE_SECONDS_MAX),
     simulation('sim-client', `${BACKGROUND_SIM} --ring client --first 2 --seeds 8`, SAMPLE_SECONDS_MAX),
     simulation('sim-operator', `${IDLE_SIM} --ring operator --depth 1 --seeds 20 --site-depth 4 --site-seeds 10 --scope 1`, SAMPLE_SECONDS_MAX),
     simulation('sim', `${IDLE_SIM} --seeds 24`, SAMPLE_SECONDS_MAX),
@@ -102,9 +100,7 @@ function simulations() {
     simulation('sim-directed', `${timed(300)} --ring directed --seeds 30`),
     simulation('sim-machines', 'PROPERTY_SEED=$FIRST_SEED MACHINE_SECONDS=750 MACHINE_SEEDS=100 nice -n 19 npx vitest run test/sim/machines/{seeds,forks}.slow.test.ts'),
     simulation('sim-sites', `${timed(1200)} --ring sites --seeds 50`),
-    simulation('sim-year', `${timed(2700)} --ring year --seeds 15`),
-    simulation('sim-keeping', `${timed(600)} --ring keeping --seeds 100`),
-    simulation('sim-subscriptions', `${timed(600)} --ring subscriptions --seeds 100`),
+    simulation('sim-delivery', `${timed(1800)} --ring delivery --seeds 500`),
     simulation('sim-diagnosis', `${timed(300)} --ring diagnosis --seeds 20`),
     simulation('sim-network', `${timed(600)} --ring network --seeds 10`),
     simulation('sim-client', `${timed(600)} --ring client --seeds 100`),

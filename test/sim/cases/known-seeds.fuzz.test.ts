@@ -11,10 +11,6 @@ test('a process that has ended deletes no segments of the next one', async () =>
   expectReached(await runOne('node', 826), 'reached: ended process calls disk.remove')
 })
 
-test('a broker group that has just returned does not copy back a consumer group during its deletion', async () => {
-  expectReached(await runOne('keeping', 4859), 'fault: outage of a second group', 'committed: deleteGroup')
-})
-
 test('the lag of an MQTT share includes the messages that arrive during its diagnosis', async () => {
   expectReached(
     await runOne('diagnosis', 62),

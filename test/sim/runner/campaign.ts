@@ -9,20 +9,17 @@ import { drawNodeSettings, NODE_FAULTS, type NodeFault, type NodeSettings } from
 import { runSeed, type Verdict } from '../core/run-seed.ts'
 import { drawClientSettings } from '../service/client/plan.ts'
 import { drawDiagnosisSettings } from '../service/diagnosis/diagnosis-plan.ts'
-import { drawKeepingSettings } from '../service/keeping/plan.ts'
+import { drawDeliverySettings } from '../service/delivery/plan.ts'
 import { drawNetworkSettings } from '../service/network/plan.ts'
 import { runServiceSeed, type ServiceVerdict } from '../service/seed.ts'
 import { drawDirectedSettings, drawServiceSettings } from '../service/settings.ts'
 import { drawSiteSettings } from '../service/sites/plan.ts'
-import { drawSubscriptionSettings } from '../service/subscriptions/plan.ts'
-import { drawYearSettings } from '../service/year/plan.ts'
 import { drawSettings, FAULTS, type Fault, type Settings } from '../core/settings.ts'
 
 /**
  * `log`, `broker`, `ledger`: the core ring with that state machine. `node`: the log service. `service`: brokers.
- * `directed`: the short seeds of the service ring. `sites`: its seeds with a second site. `year`: its seeds
- * that keep messages for a year. `keeping`: its seeds in which readers come and go.
- * `subscriptions`: its seeds with three broker groups that must agree on their readers.
+ * `directed`: the short seeds of the service ring. `sites`: its seeds with a second site.
+ * `year`, `keeping`, `subscriptions`: the profiles of the delivery ring.
  * `network`: its seeds with links that half work. `client`: its seeds with the public TypeScript client.
  * `diagnosis`: its seeds that judge `group why` and the lag.
  */
@@ -40,9 +37,9 @@ const SERVICE_SETTINGS = {
   service: drawServiceSettings,
   directed: drawDirectedSettings,
   sites: drawSiteSettings,
-  year: drawYearSettings,
-  keeping: drawKeepingSettings,
-  subscriptions: drawSubscriptionSettings,
+  year: drawDeliverySettings.bind(undefined, 'year'),
+  keeping: drawDeliverySettings.bind(undefined, 'keeping'),
+  subscriptions: drawDeliverySettings.bind(undefined, 'subscriptions'),
   network: drawNetworkSettings,
   client: drawClientSettings,
   diagnosis: drawDiagnosisSettings,
@@ -112,9 +109,28 @@ const MACHINES: Readonly<Record<string, readonly Kind[]>> = {
   both: ['log', 'broker'],
 }
 
+/** The kinds for each value of `--profile`. In `all`, each profile gets about the same CPU time. */
+const PROFILES: Readonly<Record<string, readonly Kind[]>> = {
+  keeping: ['keeping'],
+  subscriptions: ['subscriptions'],
+  year: ['year'],
+  all: Array.from({ length: 20 }, (_, at) =>
+    at === 10 ? 'year' : at % 5 === 3 ? 'subscriptions' : 'keeping',
+  ),
+}
+
+/** The options that select the seeds of a kind. */
+export function optionsOf(kind: Kind): string {
+  if (Object.hasOwn(PROFILES, kind)) return `--ring delivery --profile ${kind}`
+  return Object.hasOwn(MACHINES, kind) ? `--ring core --machine ${kind}` : `--ring ${kind}`
+}
+
 /** The rotation of kinds. With both rings, every third seed is `node`; in long runs every sixth is `broker`. */
-export function kindsOf(ring: string, machine: string, length: Length): readonly Kind[] {
-  if (!['core', 'node', 'both'].includes(ring) && !isServiceKind(ring))
+export function kindsOf(ring: string, machine: string, length: Length, profile = 'all'): readonly Kind[] {
+  const profiles = PROFILES[profile]
+  if (profiles === undefined) throw new Error(`no such profile: ${profile}`)
+  if (ring === 'delivery') return profiles
+  if (!['core', 'node', 'both'].includes(ring) && (!isServiceKind(ring) || Object.hasOwn(PROFILES, ring)))
     throw new Error(`no such ring: ${ring}`)
   const core = MACHINES[machine]
   if (core === undefined) throw new Error(`no such machine: ${machine}`)

@@ -6,9 +6,9 @@ import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { missedTargets } from './coverage-targets.ts'
 import {
-  isServiceKind,
   kindOf,
   kindsOf,
+  optionsOf,
   RUNS,
   runsTwice,
   shrink,
@@ -33,14 +33,15 @@ const HELP = `npm run sim -- [options]
                    service: whole brokers with retention, clients and the conservation check,
                    directed: short seeds of whole brokers, each aimed at a condition such as full disks,
                    sites: whole brokers at two sites, with switches, failovers and returns,
-                   year: whole brokers that keep messages through a year of commands, settings and faults,
-                   keeping: one or two broker groups whose topics have late, filtered and abandoned readers,
-                   subscriptions: three broker groups with outages, restores, upgrades, extensions, drains and changing filters,
+                   delivery: which messages each reader is owed, through retention, commands and faults,
                    network: whole brokers whose links drop large packets, lose many, trickle or stall,
                    client: the public TypeScript client on whole brokers, with bursts, pauses, lost replies and closes,
                    diagnosis: group why, the lag and the list of clients, with consumers of every protocol,
                    operator: deploy, restore, pull, failover and return on simulated hosts; it has its own --help
   --machine M      on top of the core: log, broker, ledger or both: the first two in turn (both)
+  --profile P      of the delivery ring: keeping: one or two broker groups with late, filtered and abandoned readers,
+                   subscriptions: three broker groups with outages, restores, extensions, drains and changing filters,
+                   year: one broker group through a year of commands and settings, all: these three (all)
   --workers W      how many processes (one per processor); 1 uses one core
   --seed X         replays one seed and prints the end of its trace
   --without a,b    leaves out faults, for --seed
@@ -58,6 +59,7 @@ export async function main(args: readonly string[]): Promise<number> {
       first: { type: 'string', default: '1' },
       seed: { type: 'string' },
       machine: { type: 'string', default: 'both' },
+      profile: { type: 'string', default: 'all' },
       without: { type: 'string', default: '' },
       story: { type: 'string', default: String(TRACE_LINES) },
       aims: { type: 'boolean', default: false },
@@ -74,7 +76,7 @@ export async function main(args: readonly string[]): Promise<number> {
     if (!/^\d+$/.test(values[name] ?? '0')) throw new Error(`--${name} takes a whole number`)
   }
   const length = values.short ? 'short' : 'long'
-  const kinds = kindsOf(values.ring, values.machine, length)
+  const kinds = kindsOf(values.ring, values.machine, length, values.profile)
   if (values.seed !== undefined) {
     return replay(kinds, Number(values.seed), length, values.without.split(','), Number(values.story))
   }
@@ -153,9 +155,8 @@ async function reportFailure({ kind, seed, length }: Job): Promise<void> {
   for (const text of verdict.traceLines.slice(-TRACE_LINES)) console.log(`    ${text}`)
   console.log(`  ${verdict.failure ?? 'the smaller run holds'}`)
   const needless = without.length === 0 ? '' : ` --without ${without.join(',')}`
-  const ring = kind === 'node' || isServiceKind(kind) ? `--ring ${kind}` : `--ring core --machine ${kind}`
   const short = length === 'short' ? ' --short' : ''
-  console.log(`  npm run sim -- ${ring} --seed ${seed}${short}${needless}`)
+  console.log(`  npm run sim -- ${optionsOf(kind)} --seed ${seed}${short}${needless}`)
 }
 
 function line(kind: Kind, verdict: AnyVerdict): string {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { asBrokerError } from '../../../src/base/health/defects.ts'
 import type * as amqp from '../../../src/broker/machine/amqp/operations.ts'
 import type { Operation, Step } from '../../../src/broker/machine/mqtt/operations.ts'
-import { SUBSCRIPTION_RING_KINDS } from './subscriptions/plan.ts'
+import { DELIVERY_RING_KINDS } from './delivery/plan.ts'
 import { runServiceSeed } from './seed.ts'
 import {
   drawDirectedSettings,
@@ -84,10 +84,10 @@ test('a few seeds pass, and together commit every kind of command', async () => 
   ]
   const isMissing = (name: string): boolean => verdicts.every(({ tally }) => tally[name] === undefined)
   const kinds = [
-    // Only a successor cluster records forks, and these seeds found none. The year ring ends stranded messages, and the sites ring resends.
+    // Only a successor cluster records forks, and these seeds found none. The delivery ring ends stranded messages, and the sites ring resends.
     ...[...KIND_NAMES.values()]
       .filter((kind) => !['setForks', 'endStranded', 'resend', 'noteRecalls'].includes(kind))
-      .filter((kind) => ![...LEDGER_RING_KINDS, ...SUBSCRIPTION_RING_KINDS].includes(kind)),
+      .filter((kind) => ![...LEDGER_RING_KINDS, ...DELIVERY_RING_KINDS].includes(kind)),
     ...MQTT_PARTS.map((part) => `MQTT ${part}`),
     ...AMQP_PARTS.map((part) => `AMQP ${part}`),
   ].map((kind) => `committed: ${kind}`)

@@ -17,13 +17,11 @@ import { conditionsOf } from './conditions/conditions.ts'
 import { DiagnosisRun } from './diagnosis/diagnosis-run.ts'
 import { restoreAll, runEpisodes } from './episodes.ts'
 import { initialFrames, initialPosition } from './member/initial-state.ts'
-import { runKeeping } from './keeping/keeping.ts'
+import { runDelivery } from './delivery/delivery.ts'
 import { NetworkRun } from './network/network.ts'
 import { HOUR_MS, LOG_SHAPE, type ServiceSettings } from './settings.ts'
 import { Sites } from './sites/sites.ts'
 import { statusOf } from './checks/status.ts'
-import { runSubscriptions } from './subscriptions/subscriptions.ts'
-import { runYear } from './year/year.ts'
 
 /** No run lasts this long unless the simulator itself hangs. */
 const RUN_LIMIT_MS = 1_800_000
@@ -46,7 +44,7 @@ export async function runServiceSeed(
   using _crypto = seedCrypto(settings.seed + 77)
   const trace = new Trace(keepLines)
   const cluster = new Cluster(settings, trace)
-  using _timeouts = hasOwnRun(settings) ? undefined : simulateTimeouts(cluster.clock)
+  using _timeouts = simulateTimeouts(cluster.clock)
   const progress = { committed: 0, terms: 0, isDone: false }
   let failure: string | null = null
   const unhandled = (error: unknown): void => cluster.scheduler.fail(error)
@@ -93,9 +91,7 @@ async function run(
     if (settings.hasPublicClients === true) await new ClientRun(cluster).run()
     if (settings.hasDiagnosis === true) await new DiagnosisRun(cluster).run()
     if (settings.sites !== undefined) await new Sites(cluster, settings.sites).run()
-    if (settings.year !== undefined) await runYear(cluster, settings.year)
-    if (settings.keeping !== undefined) await runKeeping(cluster, settings.keeping)
-    if (settings.subscriptions !== undefined) await runSubscriptions(cluster, settings.subscriptions)
+    if (settings.delivery !== undefined) await runDelivery(cluster, settings.delivery)
     const { index, term } = newestOf(cluster)
     return void Object.assign(progress, { committed: index, terms: term, isDone: true })
   }
@@ -124,14 +120,12 @@ async function run(
 
 function hasOwnRun({
   sites,
-  year,
-  keeping,
-  subscriptions,
+  delivery,
   hasNetworkFaults,
   hasPublicClients,
   hasDiagnosis,
 }: ServiceSettings): boolean {
-  return [sites, year, keeping, subscriptions, hasNetworkFaults, hasPublicClients, hasDiagnosis].some(Boolean)
+  return [sites, delivery, hasNetworkFaults, hasPublicClients, hasDiagnosis].some(Boolean)
 }
 
 async function runDirected(cluster: Cluster, conditions: readonly Condition[]): Promise<void> {

@@ -6,10 +6,8 @@ import { TURN_UNITS } from '../../../src/base/scheduler.ts'
 import type { SiteFeature, SitePlan } from './sites/plan.ts'
 import type { ClientFeature } from './client/plan.ts'
 import type { DiagnosisFeature } from './diagnosis/diagnosis-plan.ts'
-import type { KeepingFeature, KeepingPlan } from './keeping/plan.ts'
+import type { DeliveryFeature, DeliveryPlan } from './delivery/plan.ts'
 import type { NetworkFeature } from './network/plan.ts'
-import type { SubscriptionFeature, SubscriptionPlan } from './subscriptions/plan.ts'
-import type { YearFeature, YearPlan } from './year/plan.ts'
 
 /** The conditions that have their own load, episode and checks, in `conditions`. */
 export const ENVIRONMENT = ['smallDisks', 'memoryLimit', 'quotas', 'secondGroup', 'backups'] as const
@@ -58,9 +56,7 @@ export const SERVICE_FAULTS = [
 export type ServiceFault =
   | (typeof SERVICE_FAULTS | typeof CONDITION_NAMES)[number]
   | SiteFeature
-  | YearFeature
-  | KeepingFeature
-  | SubscriptionFeature
+  | DeliveryFeature
   | NetworkFeature
   | ClientFeature
   | DiagnosisFeature
@@ -106,12 +102,8 @@ export interface ServiceSettings {
   readonly isDirected?: boolean
   /** Only in the site ring. */
   readonly sites?: SitePlan
-  /** Only in the year ring. */
-  readonly year?: YearPlan
-  /** Only in the keeping ring. */
-  readonly keeping?: KeepingPlan
-  /** Only in the subscription ring. */
-  readonly subscriptions?: SubscriptionPlan
+  /** Only in the delivery ring. */
+  readonly delivery?: DeliveryPlan
   /** Only in the network ring. */
   readonly hasNetworkFaults?: boolean
   /** Replaces that of `RAFT_TIMES` in members with a peer transport. */

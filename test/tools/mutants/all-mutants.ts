@@ -3,18 +3,17 @@ import { BROKER_MUTANTS } from './broker-mutants.ts'
 import { CHECKER_MUTANTS } from './checker-mutants.ts'
 import { CLIENT_MUTANTS } from './client-mutants.ts'
 import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
+import { DELIVERY_MUTANTS } from './delivery-mutants.ts'
 import { DIRECTED_MUTANTS } from './directed-mutants.ts'
 import { DRAIN_MUTANTS } from './drain-mutants.ts'
 import { FENCE_MUTANTS } from './fence-mutants.ts'
 import { INDEX_MUTANTS } from './index-mutants.ts'
-import { KEEPING_MUTANTS } from './keeping-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { NODE_MUTANTS } from './node-mutants.ts'
 import { OPERATOR_MUTANTS } from './operator-mutants.ts'
 import { RAFT_MUTANTS } from './raft-mutants.ts'
 import { REJOIN_MUTANTS } from './rejoin-mutants.ts'
 import { SITE_MUTANTS } from './site-mutants.ts'
-import { YEAR_MUTANTS } from './year-mutants.ts'
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
@@ -27,8 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...INDEX_MUTANTS,
   ...CONSERVATION_MUTANTS,
   ...SITE_MUTANTS,
-  ...YEAR_MUTANTS,
-  ...KEEPING_MUTANTS,
+  ...DELIVERY_MUTANTS,
   ...CLIENT_MUTANTS,
   ...OPERATOR_MUTANTS,
   ...REJOIN_MUTANTS,

@@ -1,6 +1,6 @@
 /** Reads what the broker groups store, without the client. */
 import type { Cluster } from '../member/cluster.ts'
-import { pollOf } from '../keeping/consumers.ts'
+import { pollOf } from '../delivery/clients/protocols.ts'
 import { keyOf } from './delivery-oracle.ts'
 import { QUEUE_COUNT, TOPICS } from './plan.ts'
 import type { Stored } from './send-oracle.ts'

@@ -21,7 +21,7 @@ import { isMqtt, subjectsOf } from './diagnosis-plan.ts'
 import { sendTo } from '../clients/messages.ts'
 import { Workstation } from '../sites/workstation.ts'
 import { stub } from '../checks/status.ts'
-import { Group } from '../year/group.ts'
+import { Group } from '../member/broker-group.ts'
 
 const HANDLER_MS = [0, 500, 2_000, 45_000]
 const QUESTION_EVERY_MS = 400

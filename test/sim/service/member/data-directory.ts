@@ -57,7 +57,7 @@ export class DataDirectory {
   shape = LOG_SHAPE
   readonly disk: SimDisk
   kv: SimKv
-  /** The message index. Only the year ring stores one. */
+  /** The message index. Only a year of the delivery ring stores one. */
   index = new SimKv()
   /** Whether the tables and the index take space on the disk. */
   countsStores = false

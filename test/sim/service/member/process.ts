@@ -128,7 +128,8 @@ function setupOf(
       activeMs: () => clock.mono(),
       vmGeneration,
       memory: processMemoryOf(host.member),
-      indexStore: cluster.settings.year === undefined ? VOLATILE_INDEX : host.member.directory.indexStore,
+      indexStore:
+        cluster.settings.delivery?.profile === 'year' ? host.member.directory.indexStore : VOLATILE_INDEX,
       ...platform,
     },
   }

@@ -38,7 +38,8 @@ export class World {
   constructor(first: Cluster, { east }: SitePlan, prng: Prng) {
     const { settings, scheduler } = first
     this.first = first
-    const names = settings.subscriptions ? ['tandem', 'third'] : this.has('secondGroup') ? ['tandem'] : []
+    const groupCount = settings.delivery?.levels.length ?? (this.has('secondGroup') ? 2 : 1)
+    const names = ['tandem', 'third'].slice(0, groupCount - 1)
     this.groups = [first, ...names.map((name) => first.groupWith(name, { seed: prng.uint32() }))]
     this.hosts = this.groups.flatMap((cluster) =>
       cluster.members.map((member, at) => new Host(cluster, member, at <= east ? 'east' : 'west')),

@@ -1,0 +1,77 @@
+/** The ring's only question about liveness. No fault is active, and every consumer runs. */
+import { assert } from '../../../../src/base/assert.ts'
+import { checkHealthy } from '../sites/invariants.ts'
+import { Workstation } from '../sites/workstation.ts'
+import { FLOOD_BODY_BYTES } from './floods.ts'
+import type { Scene, Topic } from './scene.ts'
+
+/** In all, more than a day passes, and minutes in which timers fire. A correct run needs a few rounds. */
+const ROUNDS_MAX = 20
+
+/**
+ * The broker groups agree, every subscription gets what it is owed, and everything else is deleted. A last reader then gets what
+ * has waited, after which that is deleted too.
+ */
+export async function finish(scene: Scene): Promise<void> {
+  const { brokers, checker, cluster, commands } = scene
+  const plainTopics = [...scene.topics].filter(
+    (one) => !one.model.keeps && scene.consumers.of(one).length > 0,
+  )
+  // Kept messages must outlast the retention time once more, and other topics must have something to deliver afterwards.
+  await drainAll(scene, plainTopics)
+  await scene.expire()
+  for (const topic of plainTopics) await scene.senders.fill(topic)
+  let hasLastReaders = false
+  for (let round = 1; ; round++) {
+    if (await scene.compare()) await commands.completeDeletions()
+    await drainAll(scene, scene.topics)
+    for (const { topic, brokerGroup } of checker.refusing)
+      await scene.senders.send(scene.topicNamed(topic), brokers.named(brokerGroup), {
+        bodyBytes: FLOOD_BODY_BYTES,
+      })
+    const unmet = checker.unmet()
+    const outstanding = unmet.length > 0 ? unmet : await undeleted(scene)
+    if (outstanding.length > 0) {
+      const [first = '', ...others] = outstanding
+      assert(round < ROUNDS_MAX, first, { others: others.slice(0, 20), count: outstanding.length })
+      await cluster.sleep(round * round * 100)
+    } else if (hasLastReaders) break
+    else {
+      await addLastReaders(scene)
+      hasLastReaders = true
+    }
+  }
+  for (const group of brokers.all) await group.converge()
+  await checkHealthy(brokers.world, new Workstation(brokers.world))
+}
+
+/** Lets every message age that has no retention time of its own. */
+async function undeleted(scene: Scene): Promise<string[]> {
+  await scene.expire()
+  for (const topic of keepingTopicsOf(scene))
+    for (const at of scene.holdersOf(topic)) await scene.browse(topic, at)
+  return scene.checker.undeleted()
+}
+
+async function drainAll(scene: Scene, topics: Iterable<Topic>): Promise<void> {
+  for (const topic of topics)
+    for (const consumer of scene.consumers.of(topic))
+      if (topic.model.of(consumer.name).state !== 'absent')
+        await scene.consumers.drain(consumer, topic, scene.holdersOf(topic), 0)
+}
+
+async function addLastReaders(scene: Scene): Promise<void> {
+  for (const topic of keepingTopicsOf(scene)) {
+    const reader = await scene.commands.createGroup({
+      name: `last-${topic.name}`,
+      start: 'earliest',
+      topics: [topic],
+    })
+    await scene.consumers.drain(reader, topic, scene.holdersOf(topic), 0)
+  }
+}
+
+/** A JMS queue has only its own consumer group. */
+function keepingTopicsOf({ topics }: Scene): Topic[] {
+  return [...topics].filter(({ model, isJms }) => model.keeps && !isJms)
+}
