@@ -39,6 +39,8 @@ interface PullRun {
 
 /** The pulls of a group without a stored offset. */
 interface Reads {
+  /** A subscription outlives its topic, but these offsets mean nothing in a new topic with the same name. */
+  readonly topicId: TopicId
   /** By queue id, where the group has last asked to pull. */
   readonly offsets: Map<number, QueueOffset>
   /** When this leader saw the first pull. Going back, as after a crash, starts anew. */
@@ -135,7 +137,7 @@ export class SubscriptionUses {
     const notes = groups.flatMap(({ id: groupId, subscriptions, classic }) => {
       const subscription = subscriptions.byTopicId.get(topic.id)
       const reads = subscription && this.#reads.get(subscription)
-      if (subscription === undefined || reads === undefined) return []
+      if (subscription === undefined || reads?.topicId !== topic.id) return []
       if (topic.queues.some((queue) => view.pullOffset(groupId, queue) !== undefined)) {
         this.#reads.delete(subscription)
         return []
@@ -161,9 +163,11 @@ export class SubscriptionUses {
     this.#runs = new WeakMap()
   }
 
-  #noteRead(subscription: SubscriptionView, { queueId }: QueueView, offset: QueueOffset): void {
+  #noteRead(subscription: SubscriptionView, { topicId, queueId }: QueueView, offset: QueueOffset): void {
     const now = this.#options.now()
+    if (this.#reads.get(subscription)?.topicId !== topicId) this.#reads.delete(subscription)
     const reads = this.#reads.getOrInsertComputed(subscription, () => ({
+      topicId,
       offsets: new Map(),
       startedAt: now,
       advancedAt: undefined,

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { HOUR_MS } from '../../../src/base/units.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
+import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
 import { classicMember } from '../../sim/service/clients/classic-session.ts'
 import { numbered, QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
 
@@ -121,4 +122,23 @@ test('while sends are accepted, polling behind a backlog releases nothing', asyn
     await sim.run(60_000, 10_000)
   }
   expect(world.machine.queue(QUEUE).released).toBe(0)
+})
+
+test('the pulls from a deleted topic release nothing of a new topic with its name', async () => {
+  const { world, sim, pull } = await start()
+  await sim.send('t', numbered('m', 6))
+  for (let minute = 0; minute < 12; minute++) {
+    await pull((await pull(minute === 0 ? 0 : 6)).nextOffset)
+    await sim.run(60_000, 10_000)
+  }
+  expect(world.machine.queue(QUEUE).released).toBe(6)
+  await world.propose({ type: 'deleteTopic', name: 't' })
+  await sim.finish(sim.admin.createTopic('t', MESSAGE_TYPE_NORMAL, 1))
+  await sim.finish(sim.admin.updateTopic({ name: 't', keepUnconsumed: true }))
+  await sim.send('t', numbered('n', 6))
+  await sim.run(60_000, 10_000)
+  expect(world.machine.queue(world.machine.topic('t').queues[0])).toMatchObject({
+    nextOffset: 6,
+    released: 0,
+  })
 })
