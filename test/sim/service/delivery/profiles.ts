@@ -29,7 +29,9 @@ export async function runSubscriptions(scene: Scene, prng: Prng): Promise<void> 
     commands.createTopic(name, { messageType, keeps: true, groups: steps.someGroups() })
   const [orders, audit] = [await createKeeping('orders'), await createKeeping('audit')]
   const events = await commands.createTopic('events')
-  for (const name of ['billing', 'search']) planned.push({ name, topics: [orders, audit, events] })
+  // A restore can bring back a deleted consumer group, so each name has the same settings throughout.
+  for (const name of ['billing', 'search'])
+    planned.push(steps.complete({ name, topics: [orders, audit, events] }))
   if (scene.has('ownOffsets'))
     planned.push({ name: 'warehouse', start: 'earliest', protocol: 'ownOffsets', topics: [orders, audit] })
   for (const [name, messageType] of [

@@ -52,16 +52,21 @@ export class Steps {
 
   /** The deletion of an earlier consumer group of that name spreads first. */
   async createGroup(settings: GroupSettings): Promise<Consumer> {
-    const [scene, prng] = [this.scene, this.#prng]
     if (settings.topics.some(({ model }) => model.of(settings.name).lagging.size > 0)) await this.settle()
+    return this.scene.commands.createGroup(this.complete(settings))
+  }
+
+  /** Draws what the settings leave open. */
+  complete(settings: GroupSettings): GroupSettings {
+    const [scene, prng] = [this.scene, this.#prng]
     const protocol = prng.pick(['receive', 'classic', 'classic', 'pop', 'pull'] as const)
     const [start, filter] = [prng.pick(STARTS), prng.pick(FILTERS)]
-    return scene.commands.createGroup({
+    return {
       protocol: protocol !== 'receive' && scene.has(protocol) ? protocol : 'receive',
       filter: scene.has('filters') ? filter : '*',
       start,
       ...settings,
-    })
+    }
   }
 
   async #runOne(preferred: Topic | undefined): Promise<void> {
@@ -255,7 +260,7 @@ export class Steps {
     // A consumer group is declared on one side of a partition, and first reads on both.
     const declareApart = async (settings: GroupSettings): Promise<void> => {
       await scene.senders.fill(topic)
-      const late = await this.createGroup({ ...settings, start: 'latest' })
+      const late = await this.createGroup({ start: 'latest', ...settings })
       await apart('partition', async () => {
         await commands.declare(
           late,
