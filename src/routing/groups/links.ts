@@ -84,6 +84,7 @@ export class Links implements GroupLinks {
     this.#state = 'running'
     this.#options.channel.serve({
       clusterIdOf: (group) => this.directory.groups.get(group)?.clusterId,
+      isLeading: () => this.#options.report().isLeading,
       onCall: (group, kind, body, signal) => this.calls.registry.answer({ group, id: 0 }, kind, body, signal),
       onAccepted: (group) => this.#remote(group)?.heardFrom(),
     })

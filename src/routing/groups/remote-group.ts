@@ -40,7 +40,7 @@ interface MemberLink extends MemberAddress {
   readonly connection: GroupConnection
   state: 'dialing' | GroupConnectionEvent['type']
   failure: string
-  /** Whether the member refused the last dial because its group does not record this one. */
+  /** Whether the member leads, and refused the last dial because its group does not record this one. */
   reportsRemoval: boolean
   report: GroupReport | undefined
   /** Counts the connection's events, so that a watch notices that its connection has ended. */
@@ -331,6 +331,7 @@ export class RemoteGroup {
 
   #failedLink(): MemberLink | undefined {
     return (
+      this.#links.find(({ reportsRemoval }) => reportsRemoval) ??
       this.#links.find(({ state }) => state === 'refused') ??
       this.#links.find(({ failure }) => failure !== '')
     )

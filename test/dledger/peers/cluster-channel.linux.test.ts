@@ -75,7 +75,9 @@ async function start(net: Net, from: Side = {}, to: Side = {}) {
   }
   const [a, b] = [await open(A, 'g', from), await open(B, 'h', to)]
   const recorded = new Map([['g', 'id-g']])
+  const role = { isLeading: true }
   b.transport.cluster.serve({
+    isLeading: () => role.isLeading,
     clusterIdOf: (group) => recorded.get(group),
     onCall: async (group, kind) => [Buffer.from(`${group} ${kind}`)],
     onAccepted: () => undefined,
@@ -89,7 +91,7 @@ async function start(net: Net, from: Side = {}, to: Side = {}) {
     )
   const saw = (pattern: RegExp) =>
     until(() => events.some((event) => pattern.test(JSON.stringify(event))), String(pattern))
-  return { a, b, recorded, events, dial, saw }
+  return { a, b, recorded, role, events, dial, saw }
 }
 
 test.each<[Mode, Mode, boolean]>([
@@ -155,6 +157,21 @@ test('a removed group is disconnected and refused', async () => {
   recorded.set('h', 'id-h')
   await saw(/"refused".*was removed/)
   await expect(connection.call(5, [], { timeoutMs: 1_000 })).rejects.toMatchObject({ outcome: 'none' })
+})
+
+test.each([
+  ['without a record of the group', undefined],
+  ['with its id from before a restore', 'id-old'],
+])('a member %s reports no removal unless it leads, because it may be behind', async (_, clusterId) => {
+  await using net = await Net.of(A, B)
+  const { recorded, role, events, dial, saw } = await start(net)
+  role.isLeading = false
+  recorded.set('h', 'id-h').set('g', clusterId)
+  dial()
+  await saw(/"refused"/)
+  expect(JSON.stringify(events)).not.toContain('group-removed')
+  role.isLeading = true
+  await saw(/group-removed/)
 })
 
 test('a plaintext connection moves to TLS when the other group offers it, and ends when it requires it', async () => {
