@@ -10,7 +10,7 @@ const ROUNDS_MAX = 20
 
 /**
  * The broker groups agree, every subscription gets what it is owed, and everything else is deleted. A last reader then gets what
- * has waited, after which that is deleted too.
+ * has waited, after which that is deleted too, and sends are accepted.
  */
 export async function finish(scene: Scene): Promise<void> {
   const { brokers, checker, cluster, commands } = scene
@@ -24,12 +24,12 @@ export async function finish(scene: Scene): Promise<void> {
   let hasLastReaders = false
   for (let round = 1; ; round++) {
     if (await scene.compare()) await commands.completeDeletions()
-    await drainAll(scene, scene.topics)
-    for (const { topic, brokerGroup } of checker.refusing)
+    for (const { topic, brokerGroup } of hasLastReaders ? checker.refusing : [])
       await scene.senders.send(scene.topicNamed(topic), brokers.named(brokerGroup), {
         bodyBytes: FLOOD_BODY_BYTES,
       })
-    const unmet = checker.unmet()
+    await drainAll(scene, scene.topics)
+    const unmet = [...checker.unmet(), ...(hasLastReaders ? checker.unresumed() : [])]
     const outstanding = unmet.length > 0 ? unmet : await undeleted(scene)
     if (outstanding.length > 0) {
       const [first = '', ...others] = outstanding

@@ -401,9 +401,9 @@ describe('liveness', () => {
   test('a refused topic is outstanding until it accepts a send', () => {
     const checker = judge([read('a'), sent('m1', { bodyBytes: 300 }), read('a', 'm1')])
     checker.add({ type: 'refused', topic, brokerGroup: east, reason: 'no share left' })
-    expect(checker.unmet()).toEqual([`${PROMISES.resumed}: orders in east`])
-    for (const event of [sent('m2'), read('a', 'm2')]) checker.add(event)
-    expect(checker.unmet()).toEqual([])
+    expect(checker.unresumed()).toEqual([`${PROMISES.resumed}: orders in east`])
+    checker.add(sent('m2'))
+    expect(checker.unresumed()).toEqual([])
   })
 
   const first = [

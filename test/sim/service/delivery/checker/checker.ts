@@ -1,8 +1,8 @@
 /**
  * Judges the history of the delivery ring. It reads no clock and no broker.
  *
- * `add` throws at the first event that breaks a promise, so safety has no deadline. `unmet` and `undeleted` say what has yet
- * to happen. The ring asks them once, after it has healed all faults (`finish.ts`).
+ * `add` throws at the first event that breaks a promise, so safety has no deadline. `unmet`, `undeleted` and `unresumed` say
+ * what has yet to happen. The ring asks them once, after it has healed all faults (`finish.ts`).
  */
 import { Balances } from './balances.ts'
 import type { Event, Listed } from './history.ts'
@@ -47,7 +47,7 @@ export class Checker {
     this.#balances.apply(event)
   }
 
-  /** The deliveries, agreements and sends that are still outstanding. */
+  /** The deliveries and agreements that are still outstanding. */
   unmet(): string[] {
     const undelivered = [...this.#topics.values()].flatMap(({ name, subscriptions }) =>
       [...subscriptions].flatMap(([group, { owed }]) =>
@@ -61,7 +61,6 @@ export class Checker {
     return [
       ...this.#differences.map((text) => `${PROMISES.agreed}: ${text}`),
       ...undelivered.map((text) => `${PROMISES.delivered}: ${text}`),
-      ...this.refusing.map(({ topic, brokerGroup }) => `${PROMISES.resumed}: ${topic} in ${brokerGroup}`),
     ]
   }
 
@@ -70,6 +69,11 @@ export class Checker {
     return [...this.#topics.values()].flatMap((topic) =>
       topic.needless().map((key) => `${PROMISES.deleted}: ${key} of ${topic.name}`),
     )
+  }
+
+  /** The refusals that have not ended, provided that no message waits for a first reader any more. */
+  unresumed(): string[] {
+    return this.refusing.map(({ topic, brokerGroup }) => `${PROMISES.resumed}: ${topic} in ${brokerGroup}`)
   }
 
   #compare(rows: readonly Listed[]): void {
