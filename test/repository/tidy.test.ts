@@ -454,6 +454,12 @@ describe('tests', () => {
     expect(needless).toEqual([])
   })
 
+  test('the recorder of releases, which no test loads, imports only files that exist', () => {
+    const file = 'test/formats/releases/record.ts'
+    const names = importsOf(textOf(file)).filter((name) => name.startsWith('.'))
+    expect(names.filter((name) => !has(resolveFrom(file, name)))).toEqual([])
+  })
+
   test('none is left out and none runs alone', () => {
     expect(tests.flatMap((path) => focusFaults(path, textOf(path)))).toEqual([])
   })

@@ -35,8 +35,13 @@ import { DIGEST_EVERY_ENTRIES } from '../../../src/base/limits.ts'
 import { HOUR_MS } from '../../../src/base/units.ts'
 import type * as library from '../../../src/client/index.ts'
 import { Code, MessageType } from '../../../src/rpc/generated/apache-enums.ts'
-import { connectApplication, durableTopic, openConsumer, sendTexts } from '../../support/amqp-application.ts'
-import { connectDevice } from '../../support/mqtt-device.ts'
+import {
+  connectApplication,
+  durableTopic,
+  openConsumer,
+  sendTexts,
+} from '../../support/clients/amqp-application.ts'
+import { connectDevice } from '../../support/clients/mqtt-device.ts'
 import {
   AGE_MS,
   type Expected,
