@@ -224,7 +224,8 @@ export function stepsAt(calls: Calls, group: string, changed?: () => void): Grou
     exportConsumerGroups: at('exportConsumerGroups'),
     importConsumerGroups: change('importConsumerGroups'),
     importSettings: change('importSettings'),
-    copySubscriptions: change('copySubscriptions'),
+    // A removal can still be refused after its copy, which changes nothing about the removed group.
+    copySubscriptions: (request) => (request.isRemoval ? at : change)('copySubscriptions')(request),
     endHold: (request) => (request.dryRun ? at : change)('endHold')(request),
     addTopic: change('addTopic'),
     deleteTopic: change('deleteTopic'),

@@ -55,7 +55,10 @@ test('a group is not removed while most standbys of a site lack its drain, excep
   const beforeDrain = machine(world, 'c').appliedIndex
   await drain(world)
   world.standbys.set('c', () => [...west(1e9, beforeDrain, 0), { site: 'north', matchIndex: 1e9 }])
-  await expect(remove(world)).rejects.toThrow(/--force.* changes of c, .* site west$/)
+  await expect(remove(world)).rejects.toMatchObject({
+    message: expect.stringMatching(/--force.* changes of c, .* site west$/),
+    outcome: 'none',
+  })
   for (const name of ['a', 'c']) expect(machine(world, name).brokerGroups.groups.has('b')).toBe(true)
   expect((await remove(world, { force: true })).losses).toEqual([expect.stringContaining('site west')])
   expect(machine(world, 'c').brokerGroups.groups.has('b')).toBe(false)
