@@ -286,3 +286,5 @@ export const CREATIONS_LEVEL = 18
 
 /** Every member refuses a blank secret, so a backup can have blanks in place of secrets (`access/blank-secrets.ts`). */
 export const SEALED_BACKUPS_LEVEL = 19
+/** A member that supports this level looks among all refusals of another broker group for its leader's report of a removal. */
+export const LEADER_REPORTS_REMOVAL_LEVEL = 19

@@ -29,8 +29,8 @@ export const GROUP_CONNECTIONS_MAX = 32
 export interface ClusterHandlers {
   /** The recorded cluster id of another group; `undefined` if the group is not recorded. */
   clusterIdOf(group: string): string | undefined
-  /** Whether this member leads and has applied all earlier entries. Any other member may have missed a join. */
-  isLeading(): boolean
+  /** Whether this member may tell a peer of that format level that its group was removed. The peer then drains itself. */
+  mayReportRemoval(level: number): boolean
   /** As `PeerHandlers.onCall`. */
   onCall(group: string, kind: number, body: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]>
   /** A member of the group has connected. */
@@ -142,10 +142,13 @@ export class ClusterChannel {
   /** For the listener: why a greeting is refused, after TLS has authenticated its group. */
   refusalOf(hello: Hello): Refusal | undefined {
     const reason = this.#targetFault(hello)
-    const refusal = reason === undefined ? this.#originFault(originOf(hello)) : { reason }
-    if (refusal !== undefined)
-      this.#refusals.add({ brokerGroup: hello.fromGroup, peer: hello.fromId, reason: refusal.reason })
-    return refusal
+    const refusal: Refusal | undefined =
+      reason === undefined ? this.#originFault(originOf(hello)) : { reason }
+    if (refusal === undefined) return undefined
+    this.#refusals.add({ brokerGroup: hello.fromGroup, peer: hello.fromId, reason: refusal.reason })
+    const isUnsure =
+      refusal.code === 'group-removed' && this.#handlers?.mayReportRemoval(hello.level) !== true
+    return isUnsure ? { reason: refusal.reason } : refusal
   }
 
   /** For the listener: takes over a connection whose greeting was accepted. */
@@ -222,20 +225,18 @@ export class ClusterChannel {
     const { group } = this.#options
     if (this.#handlers === undefined) return { reason: `This member of "${group}" is still starting` }
     const recorded = name === group ? undefined : this.#handlers.clusterIdOf(name)
-    // The peer drains itself when it hears of its removal.
-    const code = this.#handlers.isLeading() ? 'group-removed' : 'other'
     if (recorded === undefined) {
       const isJoined = this.#handlers.clusterIdOf(group) !== undefined
       const why = isJoined ? GROUP_REMOVED : `"${group}" has not joined a cluster`
       const reason = `Broker group "${quoted(name)}" is not in the cluster of "${group}": ${why}`
-      return { reason, code: isJoined ? code : 'other' }
+      return { reason, code: isJoined ? 'group-removed' : 'other' }
     }
     if (isSameOrSuccessor(clusterId, recorded)) return undefined
     // This refusal must not be `group-removed`: the peer would drain itself, and stay drained after a failover to its branch.
     if (supersedes(recorded, clusterId))
       return { reason: `"${group}" knows broker group "${name}" in the later epoch "${recorded}"` }
     return {
-      code,
+      code: 'group-removed',
       reason: `"${group}" knows broker group "${name}" with cluster id "${recorded}", not "${quoted(clusterId)}": ${GROUP_REMOVED}`,
     }
   }

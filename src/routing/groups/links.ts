@@ -4,6 +4,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
+import { LEADER_REPORTS_REMOVAL_LEVEL } from '../../broker/machine/levels.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { CallOptions, ClusterChannel } from '../../dledger/peers/index.ts'
 import type { Calls, Recipient } from '../calls/calls.ts'
@@ -84,7 +85,8 @@ export class Links implements GroupLinks {
     this.#state = 'running'
     this.#options.channel.serve({
       clusterIdOf: (group) => this.directory.groups.get(group)?.clusterId,
-      isLeading: () => this.#options.report().isLeading,
+      // A follower may have missed a join. But an older peer heeds only the first member that refuses it.
+      mayReportRemoval: (level) => this.#options.report().isLeading || level < LEADER_REPORTS_REMOVAL_LEVEL,
       onCall: (group, kind, body, signal) => this.calls.registry.answer({ group, id: 0 }, kind, body, signal),
       onAccepted: (group) => this.#remote(group)?.heardFrom(),
     })

@@ -12,7 +12,7 @@ import {
 import type { PeerCredentials, PeerTls } from '../../../src/dledger/peers/peer-tls.ts'
 import { memberCertificateFault } from '../../../src/rpc/tls/member-certificate.ts'
 import { createPki, memberOf } from '../../support/test-pki.ts'
-import { A, B, Net, until } from './harness.ts'
+import { A, B, identityOf, Net, until } from './harness.ts'
 
 type Mode = PeerTls['mode'] | 'off'
 type Kind = 'g' | 'h' | 'third' | 'otherCluster' | 'client' | 'vm1' | 'vm2'
@@ -75,9 +75,12 @@ async function start(net: Net, from: Side = {}, to: Side = {}) {
   }
   const [a, b] = [await open(A, 'g', from), await open(B, 'h', to)]
   const recorded = new Map([['g', 'id-g']])
-  const role = { isLeading: true }
+  const role = { isLeading: true, levels: new Set<number>() }
   b.transport.cluster.serve({
-    isLeading: () => role.isLeading,
+    mayReportRemoval(level) {
+      role.levels.add(level)
+      return role.isLeading
+    },
     clusterIdOf: (group) => recorded.get(group),
     onCall: async (group, kind) => [Buffer.from(`${group} ${kind}`)],
     onAccepted: () => undefined,
@@ -172,6 +175,7 @@ test.each([
   expect(JSON.stringify(events)).not.toContain('group-removed')
   role.isLeading = true
   await saw(/group-removed/)
+  expect([...role.levels]).toEqual([identityOf(A).level])
 })
 
 test('a plaintext connection moves to TLS when the other group offers it, and ends when it requires it', async () => {

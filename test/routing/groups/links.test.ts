@@ -1,6 +1,7 @@
 /** Leader tracking and calls between broker groups. */
 import { expect, test } from 'vitest'
 import { Aborter } from '../../../src/base/signal.ts'
+import { LEADER_REPORTS_REMOVAL_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { GROUP_OPERATIONS_CALL } from '../../../src/messaging/path/batch-codec.ts'
 import { LINK_BYTES_MAX } from '../../../src/routing/calls/registry.ts'
 import { WATCH_MS } from '../../../src/routing/groups/link-calls.ts'
@@ -154,6 +155,13 @@ test('a removed group is disconnected, and the same handle works when it is adde
   world.node('a', 1).record([groupOf('a', 2), groupOf('b', 3)])
   await world.run()
   expect(await send()).toBe(1)
+})
+
+test('only the leader reports a removal, except to a member of 1.2.0, which heeds only the first member that refuses it', async () => {
+  const { b } = await start()
+  const reportsTo = (level: number) => [1, 2, 3].map((id) => b(id).handlers?.mayReportRemoval(level))
+  expect(reportsTo(LEADER_REPORTS_REMOVAL_LEVEL)).toEqual([true, false, false])
+  expect(reportsTo(LEADER_REPORTS_REMOVAL_LEVEL - 1)).toEqual([true, true, true])
 })
 
 test('a group whose members have all moved is found when one of them connects', async () => {
