@@ -40,8 +40,8 @@ function reuse(file, common) {
     for (const path of record.outputs) cpSync(join(PREVIOUS, path), join(DIST, path))
     return record
   } catch (error) {
-    // There is no record, an input was deleted, or another process is replacing the previous build.
-    if (error.code === 'ENOENT') return undefined
+    // The record is missing or damaged, a file was deleted, or another process is replacing the previous build.
+    if (error.code === 'ENOENT' || error instanceof SyntaxError) return undefined
     throw error
   }
 }

@@ -30,6 +30,8 @@ const STAGE = '.dledger-next-'
 /** The workspace that declares the libraries inside the bundles. */
 const BUNDLED = 'src/bundled/package.json'
 const OUT = 'dist'
+/** The file in `OUT` with the hash of the build's inputs, and then a line for each output. */
+const MARK = '.dledger-build'
 
 /** The scripts that fill `OUT`, by their progress message. */
 const BUNDLERS = {
@@ -71,17 +73,29 @@ export function manualPages() {
 }
 
 /**
- * Replaces `OUT` with a directory that `bundlers` fill, unless `OUT` was built from the same `src` and `otherInputs`.
- * Checking the types would take most of the time, so that is left to `npm run types`.
+ * Replaces `OUT` with a directory that `bundlers` fill, unless `OUT` was built from the same `src` and `otherInputs`
+ * and still has all its files. Checking the types would take most of the time, so that is left to `npm run types`.
  */
 export function build(bundlers, otherInputs) {
-  const mark = join(ROOT, OUT, '.dledger-build')
-  const wanted = hashOf([...sourcesBelow('src'), ...otherInputs])
-  if (textOf(mark) === wanted) return
+  const inputs = [...sourcesBelow('src'), ...otherInputs]
+  const times = modificationTimesOf(inputs)
+  const wanted = hashOf(inputs)
+  const isCurrent = () => {
+    const [hash, ...outputs] = textOf(join(ROOT, OUT, MARK)).split('\n')
+    return hash === wanted && outputs.every((path) => existsSync(join(ROOT, OUT, path)))
+  }
+  if (isCurrent()) return
   const next = `${OUT}-next-${process.pid}`
   for (const [what, script] of Object.entries(bundlers)) run(what, [script, next, OUT], () => remove(next))
-  writeFileSync(join(ROOT, next, '.dledger-build'), wanted)
-  replace(OUT, next, () => textOf(mark) === wanted)
+  // The bundles may have the text of a file that was saved during the build, even if that edit is undone later.
+  const hash = modificationTimesOf(inputs) === times ? wanted : ''
+  const outputs = readdirSync(join(ROOT, next), { recursive: true })
+  writeFileSync(join(ROOT, next, MARK), [hash, ...outputs].join('\n'))
+  replace(OUT, next, isCurrent)
+}
+
+function modificationTimesOf(files) {
+  return files.map((file) => statSync(join(ROOT, file), { throwIfNoEntry: false })?.mtimeMs).join()
 }
 
 /**

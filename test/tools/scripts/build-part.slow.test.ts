@@ -62,3 +62,10 @@ test('a part whose module was saved during its build is not reused', () => {
   expect(build()).toBe('a')
   expect(built('a.js')).toContain('2')
 })
+
+test('a part whose record is damaged is built again', () => {
+  const { add, build } = project()
+  build()
+  add('out-1/.parts/a.json', '')
+  expect(build()).toBe('a')
+})

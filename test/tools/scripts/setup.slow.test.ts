@@ -129,6 +129,22 @@ test('a change to any kind of source file of the console causes a build', () => 
   }
 })
 
+test('a deleted output causes a build', () => {
+  const { root, program } = project()
+  spawnSync(process.execPath, ['-e', program])
+  rmSync(join(root, 'dist/b/b.js'))
+  spawnSync(process.execPath, ['-e', program])
+  expect(existsSync(join(root, 'dist/b/b.js'))).toBe(true)
+})
+
+test('an edit that is saved during a build and then undone causes another build', () => {
+  const { add, program } = project()
+  add('bundler.cjs', `${BUNDLER}writeFileSync('src/a.ts', 'edited')`)
+  spawnSync(process.execPath, ['-e', program])
+  add('src/a.ts', '')
+  expect(String(spawnSync(process.execPath, ['-e', program]).stderr)).toContain('bundling')
+})
+
 test.each([
   ['a first build', 'writeFileSync', false],
   ['the replacement of an outdated build', 'renameSync', true],
