@@ -25,3 +25,11 @@ test('a worker that dies is a failure of its own, which names the seed', async (
 test('a seed that is not a number is refused', async () => {
   await expect(main(['--seed', 'x'])).rejects.toThrow('--seed takes a whole number')
 })
+
+test.each([
+  ['--profile year', '--profile needs --ring delivery'],
+  ['--ring delivery --machine log', '--machine needs the core ring'],
+  ['--without crash', '--without needs --seed'],
+])('an option that would have no effect is refused: %s', async (args, message) => {
+  await expect(main([...args.split(' '), '--seeds', '0'])).rejects.toThrow(message)
+})

@@ -75,6 +75,11 @@ export async function main(args: readonly string[]): Promise<number> {
   for (const name of ['seeds', 'seconds', 'first', 'seed', 'story', 'workers'] as const) {
     if (!/^\d+$/.test(values[name] ?? '0')) throw new Error(`--${name} takes a whole number`)
   }
+  if (values.profile !== 'all' && values.ring !== 'delivery')
+    throw new Error('--profile needs --ring delivery')
+  if (values.machine !== 'both' && !['core', 'both'].includes(values.ring))
+    throw new Error('--machine needs the core ring')
+  if (values.without !== '' && values.seed === undefined) throw new Error('--without needs --seed')
   const length = values.short ? 'short' : 'long'
   const kinds = kindsOf(values.ring, values.machine, length, values.profile)
   if (values.seed !== undefined) {
