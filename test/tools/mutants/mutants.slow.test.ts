@@ -1,12 +1,12 @@
 /** The list of mutants by itself; `npm run mutants` runs the tests against each of them. */
 import { existsSync } from 'node:fs'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { editsAnyOf, mutated } from '../../../jepsen-like/builds/sources.ts'
 import { textOf } from '../../support/tree.ts'
 import { MUTANTS } from './all-mutants.ts'
 import { readKillers } from './killers.ts'
 import { editsOf } from './mutant.ts'
-import { selectMutants } from './run.ts'
+import { main, selectMutants } from './run.ts'
 import { parseSelection } from './tests-of.ts'
 
 describe('the mutants', () => {
@@ -42,6 +42,12 @@ describe('the mutants', () => {
       expect(selectMutants([''], false, shard)).toBe(`no mutant is in --shard ${shard}`)
   })
 
+  test('cannot be selected by a file that does not exist', async () => {
+    using log = vi.spyOn(console, 'log').mockReturnValue()
+    expect(await main('.', ['--files', 'src/raft/lgo.ts'])).toBe(1)
+    expect(log).toHaveBeenCalledWith(expect.stringContaining('no such file: src/raft/lgo.ts'))
+  })
+
   test('are selected by each file that they edit, and by no other', () => {
     const edits = ['raft/a.ts', 'raft/b.ts'].map((file) => ({ file, from: '', to: '' }))
     const lists = ['', 'src/raft/a.ts', 'src/c.ts,src/raft/b.ts', 'src/raft/a.tsx']
@@ -52,7 +58,7 @@ describe('the mutants', () => {
     expect(new Set(MUTANTS.map(({ bug }) => bug)).size).toBe(MUTANTS.length)
   })
 
-  test('cover the core, node, service, site, year, keeping, client and operator rings', () => {
+  test('cover the core, node, service, site, delivery, client and operator rings', () => {
     const rings = new Set(MUTANTS.flatMap(({ simulated }) => simulated ?? []))
     expect([...rings]).toEqual([
       'log',
@@ -61,8 +67,8 @@ describe('the mutants', () => {
       'directed',
       'service',
       'sites',
-      'year',
       'keeping',
+      'year',
       'client',
       'operator',
     ])

@@ -1,5 +1,7 @@
 /** `npm run mutants`: runs tests against each mutant, and exits with 1 unless every selected mutant is killed. */
+import { existsSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { editsAnyOf } from '../../../jepsen-like/builds/sources.ts'
 import { MUTANTS } from './all-mutants.ts'
@@ -47,7 +49,11 @@ export async function main(root: string, args: readonly string[]): Promise<numbe
     console.log(HELP)
     return 0
   }
-  const selected = selectMutants(values.only, values.simulator, values.shard)
+  const missing = values.files.split(',').find((file) => !existsSync(join(root, file)))
+  const selected =
+    missing === undefined
+      ? selectMutants(values.only, values.simulator, values.shard)
+      : `no such file: ${missing}`
   if (typeof selected === 'string') {
     console.log(`FAIL mutants: ${selected}\n0 passed, 1 failed`)
     return 1
