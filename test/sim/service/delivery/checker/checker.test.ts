@@ -83,6 +83,10 @@ const filters = (group: string, ...filters: ('*' | 'even' | 'odd')[]): Event => 
   group,
   filters,
 })
+const redriven = (group: string): Event => ({ type: 'redriven', topic, group, count: 1 })
+const everywhere = (group: string, keeps = true): Event =>
+  compared([group, east, keeps], [group, west, keeps])
+const onlyEast: Event = { type: 'placed', topic, holders: [east], isLite: false }
 const restored = (lostFrom: string): Event => ({ type: 'restored', brokerGroup: east, lostFrom })
 
 /** The topic is in two broker groups, and keeps unconsumed messages. */
@@ -181,6 +185,82 @@ describe('what a subscription is owed', () => {
     ],
     ['nothing if a restore may have lost it', '', [read('a'), sent('m1'), restored('m2')]],
     ['nothing if the end of a hold may have lost it', '', [read('a'), sent('m1'), { type: 'holdEnded' }]],
+    [
+      'nothing if its only broker group was restored',
+      '',
+      [onlyEast, read('a'), compared(['a', east]), sent('m1'), restored('m2')],
+    ],
+    [
+      'nothing if it has read in a broker group for the first time since the last agreement',
+      '',
+      [
+        read('a'),
+        everywhere('a'),
+        read('a', '', 'held', { brokerGroup: west }),
+        sent('m1'),
+        { type: 'holdEnded' },
+      ],
+    ],
+    [
+      'new messages once it is seen to have survived',
+      'm1',
+      [read('a'), { type: 'holdEnded' }, everywhere('a'), sent('m1'), aged('m1')],
+    ],
+    [
+      'no aged message if it has survived without keeping',
+      'm2',
+      [read('a'), { type: 'holdEnded' }, everywhere('a', false), sent('m1 m2'), aged('m1')],
+    ],
+    [
+      'nothing once it is seen to be gone',
+      '',
+      [
+        read('b'),
+        everywhere('b'),
+        read('a'),
+        { type: 'holdEnded' },
+        everywhere('b'),
+        sent('m1'),
+        read('b', 'm1'),
+      ],
+    ],
+    [
+      'a retained message only until it has aged',
+      '',
+      [read('a'), sent('m1'), read('a', 'm1'), declared('b', ''), aged('m1')],
+    ],
+    [
+      'no message that ages after it has stopped keeping',
+      '',
+      [read('a'), read('b'), sent('m1'), read('b', 'm1'), keepsNothing('a'), aged('m1')],
+    ],
+    [
+      'no consumed message of the last subscription',
+      '',
+      [read('a'), read('b'), sent('m1'), read('b', 'm1'), unsubscribed('b'), unsubscribed('a'), read('c')],
+    ],
+    [
+      'a redriven dead letter after its time to live',
+      'm1',
+      [
+        read('a'),
+        sent('m1'),
+        read('a', 'm1', 'deadLettered'),
+        redriven('a'),
+        aged('m1'),
+        { type: 'expired', topic, keys: ['m1'] },
+      ],
+    ],
+    [
+      'no dead letter after the topic has stopped keeping',
+      '',
+      [read('a'), sent('m1'), read('a', 'm1', 'deadLettered'), plain, redriven('a')],
+    ],
+    [
+      'no purged message',
+      '',
+      [read('a'), sent('m1'), { type: 'purged', topic, announced: 1, announcedKept: 1 }, declared('b', '')],
+    ],
   ])('%s', (_, keys, events) => {
     expect(keysIn(judge(events).unmet())).toBe(keys)
   })
@@ -192,7 +272,6 @@ describe('safety', () => {
   const refused: Event = { type: 'refused', topic, brokerGroup: east, reason: 'no share left' }
   const apart: Event = { type: 'apart', brokerGroup: west }
   const named: Event = { type: 'holdNamed', topic, brokerGroup: east, holder: west }
-  const onlyEast: Event = { type: 'placed', topic, holders: [east], isLite: false }
   const purged = (announced: number, announcedKept: number): Event => ({
     type: 'purged',
     topic,
@@ -201,6 +280,16 @@ describe('safety', () => {
   })
   const backlog = [read('a'), sent('m1 m2')]
   const consumed = [read('a'), sent('m1', large), read('a', 'm1')]
+
+  const history = ['m1', 'm2'].flatMap((key) => [sent(key, { bodyBytes: 200 }), read('a', key)])
+  const replay = moved('a', 'replay', '')
+  const retained = (brokerGroup: string): Event[] => [
+    read('a'),
+    sent('m1', { ...ann, brokerGroup }),
+    sent('m2', ann),
+    read('a', 'm1 m2'),
+    declared('b', ''),
+  ]
 
   // The first history must pass, and the second must fail at its last event.
   test.each<[keyof typeof PROMISES, string, Event[], Event[]]>([
@@ -310,20 +399,20 @@ describe('safety', () => {
     [
       'accepted',
       'a replay',
-      [
-        ...backlog,
-        read('a', 'm1 m2', 'held'),
-        sent('m3', large),
-        read('a', 'm3'),
-        moved('a', 'replay', ''),
-        refused,
-      ],
-      [
-        read('a'),
-        ...['m1', 'm2'].flatMap((key) => [sent(key, { bodyBytes: 200 }), read('a', key)]),
-        moved('a', 'replay', ''),
-        refused,
-      ],
+      [read('a'), sent('m0'), read('a', 'm0', 'held'), ...history, replay, refused],
+      [read('a'), ...history, replay, refused],
+    ],
+    [
+      'order',
+      'a retained message',
+      [...retained(west), read('b', 'm2')],
+      [...retained(east), read('b', 'm2')],
+    ],
+    [
+      'order',
+      'a broker group that is behind',
+      [sent('m1 m2', ann), declared('a', '', { missedBy: [west] }), read('a', 'm2')],
+      [sent('m1 m2', ann), declared('a', ''), read('a', 'm2')],
     ],
   ])('%s: %s', (promise, _, right, wrong) => {
     judge(right)
@@ -362,6 +451,26 @@ describe('safety', () => {
   })
 })
 
+test('a balance may count more than the history shows, after a replay and for a group that commits offsets', () => {
+  const ends = { inFlight: 0, filtered: 0, deadLettered: 0, expired: 0, skipped: 0 }
+  const counted = (entered: number, acknowledged: number, lost: number): Event => ({
+    type: 'counted',
+    topic,
+    group: 'a',
+    isByOffset: true,
+    byMember: [{ ...ends, entered, waiting: entered - acknowledged - lost, acknowledged, lost }],
+  })
+  const checker = judge([
+    read('a', '', 'held', { start: 'm0' }),
+    sent('m1'),
+    read('a', 'm1'),
+    read('b', 'm1'),
+    moved('a', 'replay', ''),
+  ])
+  for (const event of [counted(1, 1, 0), counted(3, 2, 1)]) checker.add(event)
+  expect(() => checker.add(counted(3, 0, 0))).toThrow('counts the acknowledgements')
+})
+
 describe('liveness', () => {
   test.each<[string, boolean, Event[]]>([
     ['is in all broker groups of its topic', true, [read('a'), compared(['a', east], ['a', west])]],
@@ -393,6 +502,23 @@ describe('liveness', () => {
         compared(['a', east], ['a', west]),
       ],
     ],
+    [
+      'survives a deletion that reached no broker group of its topic',
+      true,
+      [
+        onlyEast,
+        read('a'),
+        compared(['a', east]),
+        unsubscribed('a', { missedBy: [east] }),
+        compared(['a', east]),
+      ],
+    ],
+    [
+      'survives a deletion after a restore',
+      true,
+      [read('a'), everywhere('a'), restored('m1'), unsubscribed('a', { missedBy: [west] }), everywhere('a')],
+    ],
+    ['does not keep in a topic that keeps nothing', true, [plain, read('a'), everywhere('a', false)]],
   ])('if a subscription %s, the agreement is %s', (_, isAgreed, events) => {
     const checker = judge(events)
     expect([checker.isAgreed, checker.unmet().length === 0]).toEqual([isAgreed, isAgreed])
@@ -424,6 +550,13 @@ describe('liveness', () => {
       'm4',
       [...first, read('b', 'm1 m3'), filters('b', 'odd')],
     ],
+    [
+      'no former waiting message after a reset',
+      'm4',
+      [...first, read('b', 'm1 m3'), moved('b', 'reset', 'm6')],
+    ],
+    ['nothing after a subscription has stopped keeping', '', [...first, keepsNothing('a')]],
+    ['nothing after the end of a hold', '', [...first, { type: 'holdEnded' }]],
     ['nothing for a reader without commits', '', [...first, read('b', '', 'uncommitted')]],
   ])('retention must delete %s', (_, keys, events) => {
     expect(keysIn(judge([...events, browsed('m1 m2 m3 m4 m5')]).undeleted())).toBe(keys)
