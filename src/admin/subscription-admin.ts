@@ -126,12 +126,12 @@ export class SubscriptionAdmin {
     await this.#caughtUp()
     requireSubscription(machine, checkGroup(group), checkTopic(topic))
     if (machine.amqp.reserves(group)) requireNoJmsGroup(group)
-    // A retry after an unknown outcome finds no topic if the first attempt has deleted a dormant subscription.
-    await this.#calls.toLeader(
-      LEAVE_TOPIC,
-      { group, topic },
-      { settle: ({ code }) => (code === 'TOPIC_NOT_FOUND' ? machine.appliedIndex : undefined) },
-    )
+    try {
+      await this.#calls.toLeader(LEAVE_TOPIC, { group, topic })
+    } catch (error) {
+      // An earlier attempt, or the deletion in another broker group, has just removed the dormant subscription.
+      if (!(error instanceof BrokerError) || error.code !== 'TOPIC_NOT_FOUND') throw error
+    }
   }
 
   /** Completes the description of a topic that was just read. */

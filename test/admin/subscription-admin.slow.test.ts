@@ -188,6 +188,19 @@ test('the deletion of a dormant subscription succeeds although its first reply i
   expect(world.machine.subscriptions.count).toBe(0)
 })
 
+test('the deletion of a dormant subscription succeeds although that of another broker group arrives first', async () => {
+  const { world, sim, call } = await start()
+  await call('CreateSubscription')
+  await sim.finish(sim.admin.deleteTopic('t'))
+  const leave = sim.admin.leaveTopic.bind(sim.admin)
+  vi.spyOn(sim.admin, 'leaveTopic').mockImplementationOnce(async (group, topic) => {
+    await leave(group, topic)
+    return leave(group, topic)
+  })
+  await call('DeleteSubscription')
+  expect(world.machine.subscriptions.count).toBe(0)
+})
+
 test('an update needs a setting and a subscription', async () => {
   const { call } = await start()
   await expect(call('UpdateSubscription')).rejects.toThrow('keep_unconsumed is required')
