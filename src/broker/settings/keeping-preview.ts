@@ -1,6 +1,6 @@
 /** Computes, on the leader, how a change of settings affects kept messages and their quota. It runs retention's own rules. */
 import { queueOffset, millis } from '../../base/brand.ts'
-import { countOutside, isInGap, presentCount, withGap } from '../../base/gaps.ts'
+import { clipped, countOutside, isInGap, presentCount, rangesOutside, withGap } from '../../base/gaps.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import type { Broker } from '../broker.ts'
@@ -105,9 +105,10 @@ async function countMessages(
       )
       sum.releasedMessages += countOutside(gone, start, end)
       const owed = owedIn(machine, readers, queue)
-      const ranges = owed.unreceived
-      for (const range of ranges)
-        sum.unconsumedMessages += countOutside(gone, Math.max(start, range.start), Math.min(end, range.end))
+      const ranges = clipped(owed.unreceived, start, end).flatMap((one) =>
+        rangesOutside(gone, one.start, one.end),
+      )
+      for (const range of ranges) sum.unconsumedMessages += range.end - range.start
       // A group that keeps messages also keeps those that it holds, wherever they are.
       for (const offset of next.keepers?.groups === undefined ? owed.heldOutside(ranges) : []) {
         const isInRange = offset >= start && !isInGap(gone, offset)

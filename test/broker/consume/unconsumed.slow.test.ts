@@ -144,3 +144,19 @@ test.each([
     expect(sim.admin.describeGroup('new').balance).toMatchObject({ skipped })
   },
 )
+
+test('a released message that one group holds is announced although a later group has yet to receive it', async () => {
+  const world = await waitingForFirstReader()
+  const { sim } = world
+  await sim.finish(sim.admin.createGroup(groupRequest('first', 'latest', 0, 9)))
+  await world.consume({ group: 'first' })
+  await sim.run(1_000, 500)
+  await sim.send('t', numbered('m', 6))
+  const received = await sim.finish(sim.receive({ group: 'first', messagesMax: 4, invisibleMs: 600_000 }))
+  await world.ack(received.slice(1))
+  await sim.finish(sim.broker.retention.deleteExpired())
+  await sim.finish(sim.admin.createGroup(groupRequest('late', 'earliest', 0, 9)))
+  await sim.finish(sim.receive({ group: 'late', messagesMax: 1, invisibleMs: 600_000 }))
+  // The topic keeps the six early messages, the one that `first` holds, and the last two.
+  expect(await announced(world)).toEqual([12, 9])
+})
