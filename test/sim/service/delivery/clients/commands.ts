@@ -184,10 +184,9 @@ export class Commands {
     const { name: group, protocol } = consumer
     if (from === 'latest') await this.passSecondOfSends(topic)
     const startTimeMs = from === 'time' ? (await brokers.timeBetweenSends()) - DAY_MS : 0
-    // A broker group that has missed the deletion, and cannot ask the others, still has the former start.
+    // A broker group that has missed the deletion, and cannot ask all others, may still have the former start.
     const missedBy = brokers.missedFrom(at)
-    const isStale =
-      missedBy.length === brokers.all.length - 1 && topic.model.of(group).lagging.has(nameOf(at))
+    const isStale = missedBy.length > 0 && topic.model.of(group).lagging.has(nameOf(at))
     const request = { group, topic: topic.name, start: from, startTimeMs }
     if (
       await brokers.attempt(
