@@ -17,7 +17,7 @@ export interface ConsumerRunOptions {
   readonly concurrency?: number | undefined
   /**
    * Aborting it starts no further receive. `run` resolves once the received messages are handled and settled. After the last
-   * handler, it waits at most 15 s for the broker.
+   * handler, it waits 5 to 15 s for the broker, so that it ends within 25 s of the stop if the handlers end within 20 s.
    */
   readonly signal?: AbortSignal | undefined
   /** A handler that takes longer has failed: its signal aborts, its slot is free, and its message is retried. Default: no limit. */

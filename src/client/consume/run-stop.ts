@@ -5,7 +5,14 @@ import type { Clock } from '../../base/ports.ts'
 import { scopeOf } from '../calls/scope.ts'
 
 /** How long a stopping run waits for the broker after its last handler, whatever the client's timeouts are. */
-export const SETTLE_MS_MAX = 15_000
+const SETTLE_MS_MAX = 15_000
+/**
+ * The wait ends this long after the stop, because a handler may already have spent a timeout on the same absent broker.
+ * With `close`, the worker then ends within 30 s, the default grace period of Kubernetes.
+ */
+const SETTLED_AFTER_STOP_MS = 25_000
+/** A handler that ends late still gets this long, so that its finished work is acknowledged. */
+const SETTLE_MS_MIN = 5_000
 
 export interface StopLimits {
   /** How long the polls that are running at the stop may take. */
@@ -23,7 +30,7 @@ export interface StopSignals {
 }
 
 export class RunStop {
-  readonly #clock: Pick<Clock, 'timer'>
+  readonly #clock: Pick<Clock, 'mono' | 'timer'>
   readonly #stopped: AbortSignal
   readonly #closed: AbortSignal
   readonly #forgetClose: () => void
@@ -32,8 +39,9 @@ export class RunStop {
   readonly #cancelTimers: (() => void)[] = []
   #cancelSettleTimer: (() => void) | undefined
   #handlers = 0
+  #stopMono: number | undefined
 
-  constructor(clock: Pick<Clock, 'timer'>, { stopped, closed }: StopSignals, limits: StopLimits) {
+  constructor(clock: Pick<Clock, 'mono' | 'timer'>, { stopped, closed }: StopSignals, limits: StopLimits) {
     const { pollMs, stopMs, hasHandlerTimeout } = limits
     this.#clock = clock
     this.#stopped = stopped
@@ -65,7 +73,11 @@ export class RunStop {
     assert(this.#handlers >= 0, 'only a running handler ends')
     if (!this.#stopped.aborted || this.#closed.aborted || this.abandoned.aborted) return
     this.#cancelSettleTimer?.()
-    if (this.#handlers === 0) this.#cancelSettleTimer = this.#clock.timer(SETTLE_MS_MAX, () => this.abandon())
+    this.#stopMono ??= this.#clock.mono()
+    if (this.#handlers > 0) return
+    const leftMs = this.#stopMono + SETTLED_AFTER_STOP_MS - this.#clock.mono()
+    const settleMs = Math.min(Math.max(leftMs, SETTLE_MS_MIN), SETTLE_MS_MAX)
+    this.#cancelSettleTimer = this.#clock.timer(settleMs, () => this.abandon())
   }
 
   /** Also cancels the timers. */

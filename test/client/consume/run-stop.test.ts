@@ -88,3 +88,41 @@ test('a close from within a handler that has blocked the event loop leaves no ti
   await run.pass(0)
   expect([run.state.result, run.timers.timers]).toEqual(['ended', 0])
 })
+
+test.each([0, 2, 7])(
+  'with silent members, a worker that sends %i s after the stop has closed within 30 s',
+  async (workSeconds) => {
+    const run = start(['a'], 1, {
+      async handler(_, { signal }) {
+        await run.connection.pause(1_000 * (1 + workSeconds), signal)
+        await run.connection.run({ bytes: 1 }, ({ messaging }, call) =>
+          messaging.call('SendMessage', {}, call),
+        )
+      },
+    })
+    const { connection, pass, state, stop, timers } = run
+    connection.atClose(({ ledger }, call) => ledger.call('Resign', {}, call))
+    await pass(0)
+    state.isSilent = true
+    await pass(1)
+    stop.abort()
+    const stopMono = timers.mono()
+    while (state.result === undefined) await pass(1)
+    void connection.close()
+    while (timers.timers > 0) await pass(1)
+    expect(timers.mono() - stopMono).toBeLessThan(30_000)
+  },
+)
+
+test('a handler that outlasts the stop by far still has 5 s for its acknowledgement', async () => {
+  const { handlers, pass, state, stop } = start(['a'])
+  await pass(0)
+  stop.abort()
+  await pass(100)
+  state.isSilent = true
+  handlers[0]?.succeed()
+  await pass(4)
+  expect(state.result).toBeUndefined()
+  await pass(1)
+  expect(state.result).toBe('ended')
+})
