@@ -316,6 +316,7 @@ export class Broker {
     if (leading) {
       this.#liveness.start(this.#clock.mono())
       this.#jobs.startLeader()
+      this.subscriptionSync.catchUp()
       this.receivers.pumpAll()
     } else {
       this.#jobs.stop('leader')

@@ -72,6 +72,7 @@ export class MemberBrokerGroups {
       memberIdentity: () => access.memberIdentity,
       proofOf: (user) => access.proofOf(user),
       graceMs: GRACE_ELECTIONS * raft.electionTicksMax * raft.tickMs,
+      connected: (name, isToLeader) => broker.subscriptionSync.catchUp(name, isToLeader),
       clock: options.clock,
       logger: options.logger,
     })

@@ -1,6 +1,7 @@
 /**
  * Resolves topic and group names on the leader. Known names are served from local state, a missing name is reported
- * only after a read barrier, and a group's first contact with a topic is recorded in the log.
+ * only after a read barrier, and a group's first contact with a topic is recorded in the log. A group is not resolved while
+ * the leader catches up with the other broker groups, because its subscriptions may have been deleted or replaced there.
  */
 import { splitClientId } from '../../base/access/client-id.ts'
 import type { Creation } from '../../base/access/creation.ts'
@@ -42,8 +43,12 @@ export interface NameResolverOptions extends Pick<BrokerContext, 'view' | 'log' 
   readonly settings: Pick<GroupSettings, 'isOn'>
   readonly space: Pick<GroupDiskSpace, 'refusalOf'>
   readonly peers: () => ConsumerGroupPeers | undefined
-  /** As `SubscriptionSync.isStaleElsewhere`. */
-  readonly isStaleElsewhere?: (group: string, topic: string) => Promise<boolean>
+  /** As in `SubscriptionSync`. */
+  readonly sync?: {
+    readonly isCatchingUp: boolean
+    caughtUp(): Promise<void>
+    isStaleElsewhere(group: string, topic: string): Promise<boolean>
+  }
   /** The error for a creation that exceeds a share of the user. */
   readonly creationRefusal?: (user: string, creation: Creation) => BrokerError | undefined
 }
@@ -85,6 +90,12 @@ export class NameResolver {
     await readBarrier(log)
   }
 
+  /** As `SubscriptionSync.caughtUp`; `undefined` if there is nothing to wait for. */
+  caughtUp(): Promise<void> | undefined {
+    const { sync } = this.#options
+    return sync?.isCatchingUp === true ? sync.caughtUp() : undefined
+  }
+
   /** Throws TOPIC_NOT_FOUND, but never on a deposed leader. */
   async topic(name: string): Promise<TopicView> {
     const { view } = this.#options
@@ -97,6 +108,8 @@ export class NameResolver {
   /** Throws GROUP_NOT_FOUND, but never on a deposed leader. */
   async group(name: string): Promise<GroupView> {
     const { view } = this.#options
+    const catchingUp = this.caughtUp()
+    if (catchingUp !== undefined) await catchingUp
     const known = view.group(name)
     if (known !== undefined) return known
     await this.confirm()
@@ -110,16 +123,20 @@ export class NameResolver {
    * group, or LIMIT_REACHED.
    */
   async contact(name: string, topic: TopicView | null, first: FirstUse = {}): Promise<GroupView> {
-    const known = this.knownContact(name)
+    const catchingUp = this.caughtUp()
+    if (catchingUp !== undefined) await catchingUp
+    this.#requireUnreserved(name)
+    const known = this.#options.view.group(name)
     if (known !== undefined && (topic === null || known.topics.includes(topic.id))) return known
     if (topic === null) return this.#record(name, undefined, 'receive', first)
     return this.#recordOnce(name, topic.name, 'receive', first)
   }
 
-  /** The result of `contact` without a topic, if the group exists. Throws FORBIDDEN for a JMS group. */
+  /** The result of `contact` without a topic, if it needs no wait. Throws FORBIDDEN for a JMS group. */
   knownContact(name: string): GroupView | undefined {
+    const { view, sync } = this.#options
     this.#requireUnreserved(name)
-    return this.#options.view.group(name)
+    return sync?.isCatchingUp === true ? undefined : view.group(name)
   }
 
   /**
@@ -281,7 +298,7 @@ export class NameResolver {
     if (!this.peers?.isJoined) return { copies: [], isComplete: true }
     const [found, isStale] = await Promise.all([
       this.peers.copiesOf(name, topic),
-      topic !== undefined && this.#options.isStaleElsewhere?.(name, topic),
+      topic !== undefined && this.#options.sync?.isStaleElsewhere(name, topic),
     ])
     if (isStale !== true) return found
     return { ...found, copies: found.copies.map((copy) => ({ ...copy, subscription: undefined })) }

@@ -152,6 +152,8 @@ export class ClassicOffsets {
   /** Answers even while gRPC consumers own the group: the client's pull reports that. */
   async get(name: string, queueName: QueueName): Promise<number | undefined> {
     const { view, log, names, protocols } = this.#context
+    const catchingUp = names.caughtUp()
+    if (catchingUp !== undefined) await catchingUp
     await readBarrier(log)
     const queue = queueNumberOf(await names.topic(queueName.topic), queueName.queueId)
     const group = view.group(name)
@@ -176,6 +178,8 @@ export class ClassicOffsets {
   /** Lag counts from the oldest message until a subscribed group commits, so a later start becomes its first commit. */
   async start(name: string, queueName: QueueName): Promise<number | undefined> {
     const { view, names } = this.#context
+    const catchingUp = names.caughtUp()
+    if (catchingUp !== undefined) await catchingUp
     const topic = await names.topic(queueName.topic)
     const queue = view.queue(queueNumberOf(topic, queueName.queueId))
     if (queue === undefined) return undefined

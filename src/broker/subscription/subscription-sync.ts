@@ -1,13 +1,13 @@
 /**
- * Catches a leader up with the subscriptions of the other broker groups, and holds back the release of kept messages until it
- * has (docs/decisions/broker-groups.md#subscriptions).
+ * Catches a leader up with the subscriptions of the other broker groups, and holds back consumers and the release of kept
+ * messages until it has (docs/decisions/broker-groups.md#subscriptions).
  *
  * Each leader pulls the subscriptions. The same pull serves a broker group that was down, restored or added later, so
  * no broker group has to remember what another has missed.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import { millis } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
 import { Aborter } from '../../base/signal.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { BrokerContext } from '../context.ts'
@@ -26,7 +26,10 @@ import { confirmLeader, SharedSubscriptions, type SubscriptionSource } from './s
 /** The longest wait of a release round, and of an operator's command. Copying continues afterwards. */
 const ROUND_WAIT_MS = 2_000
 const COMMAND_WAIT_MS = 10_000
-/** How long a deletion waits for a broker group whose last pull has failed. It may have returned since. */
+/** The longest wait of consumers for another broker group's answer, and then for the copy of what it reports. */
+const ANSWER_WAIT_MS = 2_000
+const COPY_WAIT_MS = 10_000
+/** The wait for a broker group that may have no leader: its last pull has failed, or only a member of it has connected. */
 const FAILED_PEER_WAIT_MS = 250
 /** A shorter hold, as during an election, is reported only if kept data is filling its quota. */
 const REPORT_AFTER_MS = 30_000
@@ -37,7 +40,7 @@ export type SubscriptionSources = (brokerGroup: string) => SubscriptionSource
 export interface SubscriptionSyncOptions
   extends Omit<RecordMergerOptions, 'source'>,
     Pick<BrokerContext, 'clock'> {
-  readonly directory: Pick<DirectoryWatch, 'rejoinReason'>
+  readonly directory: Pick<DirectoryWatch, 'rejoinReason' | 'onChange'>
   readonly sources: () => SubscriptionSources | undefined
   readonly isQuotaFilling: () => boolean
 }
@@ -68,10 +71,49 @@ export class SubscriptionSync {
   readonly #peers = new Map<string, PeerSubscriptions>()
   readonly #holds = new Map<string, Hold>()
   #pulls = 0
+  /** Resolves when all calls of `catchUp` so far have ended. */
+  #catchingUp: Promise<unknown> | undefined
 
   constructor(options: SubscriptionSyncOptions) {
     this.#options = options
     this.own = new SharedSubscriptions(options)
+    let wasOutdated = this.#isOutdated
+    options.directory.onChange(() => {
+      // Until a restored group has rejoined, the others may refuse its pulls.
+      if (wasOutdated && !this.#isOutdated) this.catchUp()
+      wasOutdated = this.#isOutdated
+    })
+  }
+
+  get isCatchingUp(): boolean {
+    return this.#catchingUp !== undefined
+  }
+
+  /**
+   * Call it when this leader may have missed changes: at the start of its term, and when it connects to one `brokerGroup`.
+   * `hasLeader` is false if that group may be unable to answer yet.
+   */
+  catchUp(brokerGroup?: string, hasLeader = true): void {
+    if (!this.#options.log.leading) return
+    const pull = ++this.#pulls
+    const waits = [...this.#currentPeers()]
+      .filter(([name]) => name === (brokerGroup ?? name))
+      .map(async ([, peer]) => {
+        const pulling = [peer.pull(pull, 'routine')]
+        await this.#waitFor(pulling, hasLeader ? ANSWER_WAIT_MS : FAILED_PEER_WAIT_MS)
+        if (peer.hasAnswered(pull)) await this.#waitFor(pulling, COPY_WAIT_MS)
+      })
+    if (waits.length === 0) return
+    const all = Promise.all([this.#catchingUp, ...waits]).finally(() => {
+      if (this.#catchingUp === all) this.#catchingUp = undefined
+    })
+    this.#catchingUp = all
+  }
+
+  /** Waits for the calls of `catchUp` that precede it, so that a failing link cannot extend the wait. Throws NOT_LEADER. */
+  async caughtUp(): Promise<void> {
+    await this.#catchingUp
+    if (!this.#options.log.leading) throw notLeader()
   }
 
   /** Whether another broker group could have a subscription for which the topic must keep its messages. */
@@ -218,6 +260,7 @@ export class SubscriptionSync {
   clear(): void {
     this.#peers.clear()
     this.#holds.clear()
+    this.#catchingUp = undefined
   }
 
   async #pullFrom(names: readonly string[], occasion: Occasion, limitMs: number): Promise<number> {

@@ -52,7 +52,7 @@ export function wireOperations(parts: Earlier): OperationParts {
     settings,
     space: parts.groupSpace,
     peers: () => options.host.groupPeers(),
-    isStaleElsewhere: (group, topic) => parts.sync.isStaleElsewhere(group, topic),
+    sync: parts.sync,
     creationRefusal: (user, creation) => options.host.creationRefusal?.({ user, peerAddress: '' }, creation),
   })
   const arrivals = new Arrivals(parts.clientClock)

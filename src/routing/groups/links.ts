@@ -14,7 +14,7 @@ import type { Leadership } from '../cluster.ts'
 import { Deadline } from '../deadline.ts'
 import type { CallerIdentity, GroupLinks, GroupReachability } from './api.ts'
 import { type GroupReport, type MemberAddress, METHOD_CALL, WATCH_CALL } from './link-calls.ts'
-import { IDLE_MS, RemoteGroup } from './remote-group.ts'
+import { IDLE_MS, RemoteGroup, type RemoteGroupOptions } from './remote-group.ts'
 import { ReportServer } from './report-server.ts'
 
 /** The services for callers in other groups. They authorize the caller. */
@@ -28,7 +28,7 @@ export interface LinkServices {
   ): Promise<Uint8Array>
 }
 
-export interface LinksOptions {
+export interface LinksOptions extends Pick<RemoteGroupOptions, 'connected'> {
   readonly ownGroup: string
   readonly self: () => MemberAddress
   readonly directory: () => GroupDirectory

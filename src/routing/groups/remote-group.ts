@@ -32,6 +32,8 @@ export interface RemoteGroupOptions {
   readonly self: () => MemberAddress
   /** How long a group may be without a reachable leader before calls to it fail immediately. */
   readonly graceMs: number
+  /** A new connection to a group was made: to its leader, or from any of its members. Calls may have been lost before it. */
+  readonly connected?: (group: string, isToLeader: boolean) => void
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -124,6 +126,7 @@ export class RemoteGroup {
 
   /** A member of the group has connected to this one, so the group may be back: calls wait for it again. */
   heardFrom(): void {
+    this.#options.connected?.(this.name, false)
     if (this.#leader !== undefined || this.#closedReason !== undefined) return
     this.#startGrace()
     for (const link of this.#links) {
@@ -306,6 +309,7 @@ export class RemoteGroup {
     this.#cancelGrace = undefined
     const deposed = this.#lastLeader
     this.#lastLeader = leader
+    this.#options.connected?.(this.name, true)
     if (deposed === undefined || deposed.id === leader.id) return
     const reason = `member ${deposed.id} no longer leads broker group "${this.name}"`
     deposed.connection.abandonCalls(LINK_TO_LEADER, reason)

@@ -39,6 +39,7 @@ const SITUATIONS = [
   'send refused while a broker group is down',
   // Agreement.
   'deletion that missed a broker group',
+  'read in a broker group that has just returned',
   'subscription created again before its deletion arrived',
 ]
 

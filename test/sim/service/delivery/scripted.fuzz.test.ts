@@ -1,5 +1,6 @@
 /** Scripted situations of the delivery ring, and the delays that the manual promises. Each ends with the ring's final question. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { BrokerError } from '../../../../src/base/errors.ts'
 import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { Group } from '../member/broker-group.ts'
 import { runServiceSeed } from '../seed.ts'
@@ -168,6 +169,86 @@ describe('a declared start', () => {
   )
 })
 
+describe('a broker group that has missed the replacement of a subscription', () => {
+  /** Leaves a backlog in the second broker group, and returns the command that drops it. */
+  async function prepare(stage: Stage, protocol: Consumer['protocol']) {
+    const { scene, topic, first, second, createGroup, send, drain } = stage
+    const billing = await createGroup('billing', { protocol })
+    await drain(billing)
+    expect(await scene.compare()).toBe(true)
+    await send(second)
+    const replace = async (): Promise<void> => {
+      await scene.commands.unsubscribe(billing, topic, first)
+      await scene.commands.declare(billing, topic, first, 'latest')
+    }
+    return { billing, replace }
+  }
+
+  test.each([
+    ['receive', 'outage'],
+    ['pull', 'outage'],
+    ['classic', 'outage'],
+    ['pop', 'outage'],
+    ['receive', 'partition'],
+  ] as const)('serves only the new one to a %s client after the %s', (protocol, fault) =>
+    play(2, async (stage) => {
+      const { scene, topic, second, send, drain } = stage
+      const { billing, replace } = await prepare(stage, protocol)
+      await scene.brokers[fault](second, replace)
+      // A gRPC client that pulls chooses its first offset itself, so it gets the dropped backlog.
+      expect(await scene.consumers.poll(billing, topic, second)).toBe(protocol === 'pull' ? 4 : 0)
+      await send(second)
+      await drain(billing, [second])
+      expect(await scene.compare()).toBe(true)
+      await drain(billing, [second])
+    }),
+  )
+
+  test('serves only the new one after a restore, from the moment at which it reaches the others', () =>
+    play(2, async (stage) => {
+      const { scene, topic, second } = stage
+      const { billing, replace } = await prepare(stage, 'receive')
+      await scene.commands.backUp(second)
+      await replace()
+      expect(await scene.compare()).toBe(true)
+      const isRejoining = (): boolean => {
+        const { broker, groups } = scene.brokers.world.leaderOf(second.cluster)?.parts ?? {}
+        return (
+          broker?.brokerGroups.rejoinReason !== undefined && groups?.links.reachability()[0]?.leaderId === 1
+        )
+      }
+      const restoring = scene.commands.restore()
+      for (const endMs = scene.cluster.nowMs + 60_000; !isRejoining(); await scene.cluster.sleep(1))
+        expect(scene.cluster.nowMs).toBeLessThan(endMs)
+      expect(await scene.consumers.poll(billing, topic, second)).toBe(0)
+      await restoring
+    }))
+})
+
+test.each([
+  ['answers', 50],
+  ['is down', 50],
+  ['is cut off', 2_050],
+])('if the other broker group %s, a new leader serves a subscription within %i ms', (state, ms) =>
+  play(2, async ({ scene, topic, first, second, createGroup, send, drain }) => {
+    const { brokers, cluster, consumers } = scene
+    const billing = await createGroup('billing')
+    await drain(billing)
+    const elect = async (): Promise<void> => {
+      await send(first)
+      for (const { member } of first.hosts) member.stop(false)
+      for (const host of first.hosts) host.start()
+      await first.converge()
+      const startMs = cluster.nowMs
+      expect(await consumers.poll(billing, topic, first)).toBe(4)
+      expect(cluster.nowMs - startMs).toBeLessThan(ms)
+    }
+    if (state === 'answers') await elect()
+    else await brokers[state === 'is down' ? 'outage' : 'partition'](second, elect)
+    await brokers.untilConnected()
+  }),
+)
+
 describe.each([300, 3000])('on links of %i µs, a copy that starts during a deletion', (linkUs) => {
   /** Runs `remove` once for each moment at which the first broker group can start to copy a subscription of the second. */
   async function atEveryMoment(
@@ -205,12 +286,16 @@ describe.each([300, 3000])('on links of %i µs, a copy that starts during a dele
     play(
       2,
       (stage) => {
-        const { brokers, commands } = stage.scene
-        return atEveryMoment(
-          stage,
-          () => brokers.outage(stage.second, () => brokers.retain()),
-          (consumer) => commands.deleteGroup(consumer),
-        )
+        const { scene, first, second } = stage
+        // After an outage, the new connection would bring a pull that succeeds.
+        const failPull = async (): Promise<void> => {
+          const digests = vi.spyOn(second.leader.subscriptionSync.own, 'digests')
+          digests.mockRejectedValue(new BrokerError('BUSY', 'overloaded'))
+          await first.retain()
+          await first.until('a pull fails', () => digests.mock.calls.length > 0)
+          digests.mockRestore()
+        }
+        return atEveryMoment(stage, failPull, (consumer) => scene.commands.deleteGroup(consumer))
       },
       linkUs,
     ))

@@ -271,6 +271,8 @@ describe('safety', () => {
   const large = { bodyBytes: 300 }
   const refused: Event = { type: 'refused', topic, brokerGroup: east, reason: 'no share left' }
   const apart: Event = { type: 'apart', brokerGroup: west }
+  const reunited: Event = { type: 'apart', brokerGroup: undefined }
+  const missed = [sent('m1'), apart, declared('a', '', { missedBy: [east] })]
   const named: Event = { type: 'holdNamed', topic, brokerGroup: east, holder: west }
   const purged = (announced: number, announcedKept: number): Event => ({
     type: 'purged',
@@ -334,14 +336,14 @@ describe('safety', () => {
     [
       'backlog',
       'a broker group that has caught up',
-      [sent('m1'), declared('a', '', { missedBy: [east] }), read('a'), reported('a', 0)],
-      [
-        sent('m1'),
-        declared('a', '', { missedBy: [east] }),
-        read('a'),
-        compared(['a', east], ['a', west]),
-        reported('a', 0),
-      ],
+      [...missed, read('a'), reunited, reported('a', 0)],
+      [...missed, read('a'), reunited, compared(['a', east], ['a', west]), reported('a', 0)],
+    ],
+    [
+      'once',
+      'a broker group that has returned',
+      [...missed, read('a', 'm1'), reunited, read('a', 'm1')],
+      [...missed, reunited, read('a', 'm1'), read('a', 'm1')],
     ],
     ['stored', 'a young message', [...consumed, aged('m1'), browsed('')], [...consumed, browsed('')]],
     [

@@ -42,6 +42,8 @@ export class Checker {
       for (const topic of this.#topics.values()) topic.restore(event.brokerGroup, event.lostFrom)
     else if (event.type === 'holdEnded')
       for (const topic of this.#topics.values()) topic.loseUnsettledChanges()
+    else if (event.type === 'apart')
+      for (const topic of this.#topics.values()) topic.isApart = event.brokerGroup !== undefined
     else if ('topic' in event) this.topic(event.topic).apply(event)
     this.#refusals.apply(event)
     this.#balances.apply(event)

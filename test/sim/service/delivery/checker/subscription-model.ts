@@ -36,7 +36,7 @@ export class Subscription {
   /** A position proves what the subscription has consumed only while it has had one filter. */
   hasChangedFilter = false
   hasOwnOffsets = false
-  /** The broker groups that have missed a change. They are promised to catch up, and until then nothing. */
+  /** The broker groups that have missed a change. Nothing is promised of one until it serves a read while none is apart, or all agree. */
   readonly lagging = new Set<string>()
   /** The broker groups in which a consumer has read. */
   readonly reached = new Set<string>()

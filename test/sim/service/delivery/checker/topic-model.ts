@@ -27,6 +27,8 @@ export class TopicModel {
   keeps = false
   /** Messages wait for a first reader, but only until they have aged, because an idle lite topic ends. */
   isLite = false
+  /** Whether a broker group is down or cut off. */
+  isApart = false
   /** By broker group, the messages of each queue when it was last browsed. */
   readonly #browsed = new Map<string, readonly (readonly Message[])[]>()
   readonly #reach: (situation: string) => void
@@ -210,6 +212,9 @@ export class TopicModel {
 
   #read({ group, brokerGroup, start, keys, handling }: Read): void {
     const subscription = this.of(group)
+    // A broker group that reaches all others catches up before it serves a read.
+    if (!this.isApart && subscription.lagging.delete(brokerGroup))
+      this.#reach('read in a broker group that has just returned')
     if (subscription.state === 'absent') {
       // A broker group that has missed the deletion serves the read from the deleted subscription.
       if (subscription.lagging.has(brokerGroup)) subscription.become('unknown')
