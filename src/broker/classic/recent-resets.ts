@@ -3,8 +3,9 @@
  * against the members of a clustering group (`pull-offset.ts`). This adds what the log cannot know: broadcasting consumers,
  * consumers without a heartbeat, and whether a consumer has dropped the messages that it holds.
  */
-import type { Clock } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import type { GroupId, QueueNumber, QueuePlace } from '../machine/commands.ts'
+import type { SubscriptionView } from '../machine/subscription/subscriptions.ts'
 
 /** How long consumers are redirected. It covers a client's pause of 10 s and its next periodic rebalance. */
 const REDIRECT_MS = 60_000
@@ -15,17 +16,21 @@ const SHARED = ''
 
 interface Reset extends QueuePlace {
   readonly groupId: GroupId
+  /** The reset ends when this subscription is deleted. A broadcasting group has none. */
+  readonly subscription: SubscriptionView | undefined
   readonly atMono: number
   readonly isRewind: boolean
   readonly readers: Map<string, 'redirected' | 'arrived'>
 }
 
 export class RecentResets {
-  readonly #clock: Clock
+  readonly #clock: BrokerContext['clock']
+  readonly #view: BrokerContext['view']
   readonly #resets = new Map<string, Reset>()
 
-  constructor(clock: Clock) {
+  constructor({ clock, view }: Pick<BrokerContext, 'clock' | 'view'>) {
     this.#clock = clock
+    this.#view = view
   }
 
   /** With `isRewind`, a consumer that is not past the offset stays where it is. */
@@ -36,6 +41,7 @@ export class RecentResets {
         groupId,
         queue,
         offset,
+        subscription: this.#subscriptionOf(groupId, queue),
         atMono,
         isRewind,
         readers: new Map(),
@@ -88,6 +94,14 @@ export class RecentResets {
 
   #awaited(groupId: GroupId, queue: QueueNumber, reader: string): Reset | undefined {
     const reset = this.#resets.size === 0 ? undefined : this.#resets.get(`${groupId}/${queue}`)
-    return reset?.readers.get(reader) === 'arrived' ? undefined : reset
+    if (reset === undefined || reset.readers.get(reader) === 'arrived') return undefined
+    const { subscription } = reset
+    return subscription === undefined || subscription === this.#subscriptionOf(groupId, queue)
+      ? reset
+      : undefined
+  }
+
+  #subscriptionOf(groupId: GroupId, queue: QueueNumber): SubscriptionView | undefined {
+    return this.#view.groupById(groupId)?.subscriptions.byTopicId.get(this.#view.queue(queue)?.topicId ?? 0)
   }
 }

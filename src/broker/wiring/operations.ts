@@ -60,7 +60,7 @@ export function wireOperations(parts: Earlier): OperationParts {
     receivers.arrived(new Set([topicId]))
     arrivals.arrived([topicId])
   }
-  const resets = new RecentResets(context.clock)
+  const resets = new RecentResets(context)
   const fences = wireFences(parts)
   const queueReads = new QueueReads({
     ...context,

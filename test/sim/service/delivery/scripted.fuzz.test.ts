@@ -130,6 +130,17 @@ test('the aged backlog of the only subscription waits for a first reader when it
     await drain(await createGroup('billing'))
   }))
 
+test('a reset of a classic group ends with its subscription', () =>
+  play(1, async ({ scene, topic, first, createGroup, send, drain }) => {
+    await send(first)
+    const billing = await createGroup('billing', { protocol: 'classic', start: 'earliest' })
+    await scene.consumers.poll(billing, topic, first, { handling: 'held' })
+    await scene.commands.reset(billing, topic, first, 'latest')
+    await scene.commands.unsubscribe(billing, topic, first)
+    await drain(billing)
+    expect(topic.model.of('billing').delivered.size).toBe(4)
+  }))
+
 describe('a declared start', () => {
   test('is copied by a broker group that was down', () =>
     play(2, async ({ scene, topic, first, second, createGroup, send, drain }) => {
