@@ -1,6 +1,6 @@
 /** The state and the commands of ledgers. */
 export { EntryReader } from '../ledger/entry-reader.ts'
-export { bypassesQuota, chargedBytesOf } from '../ledger/snapshot-quota.ts'
+export { bypassesQuota } from '../ledger/snapshot-quota.ts'
 export {
   APPEND_HEADER_BYTES,
   type AppendBody,

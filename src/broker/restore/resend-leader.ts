@@ -7,7 +7,6 @@ import { RECORD_HEADER_BYTES } from '../../dledger/log/files/record-codec.ts'
 import type { Broker } from '../broker.ts'
 import type { BrokerOptions } from '../broker-options.ts'
 import { expectReply, requireTopic } from '../catalog/name-resolver.ts'
-import { chargedBytesOf } from '../ledger/snapshot-quota.ts'
 import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../machine/codec/command-header.ts'
 import type { Reply, Timer } from '../machine/commands.ts'
 import {
@@ -177,8 +176,7 @@ export class ResendLeader {
       return { origin: { position, check }, body: bodyOf(encodeAppend(ledger.id, body)) }
     })
     const command = encodeCommand({ type: 'resend', target: targetOf(ledger), kind: 'append', items })
-    const heldBytes = chargedBytesOf(ledger)
-    return (await admission.admitEntries('resend', heldBytes, command.size, () => log.propose(command))).reply
+    return (await admission.admitEntries('resend', ledger, command.size, () => log.propose(command))).reply
   }
 
   /** Stores the first item at least. A batch without any bytes only records its origins. */

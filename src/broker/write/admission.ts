@@ -11,6 +11,7 @@ import type { LeaderClock } from '../clock/leader-clock.ts'
 import type { SendRequest } from '../leader-port.ts'
 import { PendingGrowth } from '../lease/pending-growth.ts'
 import { MESSAGE_TYPE_DELAY, sentCount } from '../machine/index.ts'
+import type { LedgerView } from '../machine/ledger/view.ts'
 import type { TopicId } from '../machine/primitives.ts'
 import type { TopicView } from '../machine/view.ts'
 import type { GroupDiskSpace } from '../retention/space/group-disk-space.ts'
@@ -46,16 +47,27 @@ export class Admission {
       : this.#reserve(source, topic, size, propose)
   }
 
-  /** As `admit`, for `bytes` more in a ledger that holds `heldBytes`. */
+  /** As `admit`, for `bytes` more in a ledger. */
   admitEntries<T>(
     source: WriteSource,
-    heldBytes: number,
+    ledger: LedgerView,
     bytes: number,
     propose: () => Promise<T>,
   ): Promise<T> {
     this.requireCapacity(source)
     if (WRITE_CHECKS[source].pendingBytes !== 'applies') return propose()
-    return this.#guards.budget.admitEntries(heldBytes, bytes, propose)
+    return this.#guards.budget.admitEntries(ledger, bytes, propose)
+  }
+
+  /** As `admitEntries`, for a chunk of a snapshot that the quota must not refuse. */
+  admitBeyondShare<T>(
+    source: WriteSource,
+    ledger: LedgerView,
+    bytes: number,
+    propose: () => Promise<T>,
+  ): Promise<T> {
+    this.requireCapacity(source)
+    return this.#guards.budget.admitBeyondShare(ledger, bytes, propose)
   }
 
   /** The first step of `admit`. A caller takes it early so that a refused write reads nothing and creates no topic. */

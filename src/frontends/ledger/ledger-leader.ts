@@ -4,7 +4,6 @@ import type { LogIndex, Millis } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
 import {
   bypassesQuota,
-  chargedBytesOf,
   encodeAppend,
   encodeLedgerCommand,
   hasToken,
@@ -68,7 +67,7 @@ export class LedgerLeader {
         const stored =
           head !== undefined && view.isRepeat(id, head)
             ? append()
-            : admission.admitEntries('ledgerAppend', chargedBytesOf(ledger), body.size, append)
+            : admission.admitEntries('ledgerAppend', ledger, body.size, append)
         return admission.pace('ledgerAppend', stored)
       }
       case 'command':
@@ -96,9 +95,11 @@ export class LedgerLeader {
     const ledger = view.ledgerById(chunk.ledgerId)
     const save = (): Promise<LedgerAnswer> => this.#propose(encodeLedgerCommand(chunk))
     const saved =
-      ledger === undefined || bypassesQuota(view, ledger, chunk)
+      ledger === undefined
         ? save()
-        : admission.admitEntries('ledgerAppend', chargedBytesOf(ledger), chunk.data.byteLength, save)
+        : bypassesQuota(view, ledger, chunk)
+          ? admission.admitBeyondShare('ledgerAppend', ledger, chunk.data.byteLength, save)
+          : admission.admitEntries('ledgerAppend', ledger, chunk.data.byteLength, save)
     return admission.pace('ledgerAppend', saved)
   }
 

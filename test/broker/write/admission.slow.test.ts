@@ -164,8 +164,9 @@ test('an ordinary write is proposed before `admit` returns, and a delayed one af
 test('`admitEntries` checks the share only for a source to which the table applies it', async () => {
   await start()
   await SHORTAGES.pendingBytes()
+  const ledger = { bytes: 0, entries: 0, snapshots: [], uploads: [] }
   const admit = (source: WriteSource): Promise<string> =>
-    sim.broker.admission.admitEntries(source, 0, 1, async () => 'stored')
+    sim.broker.admission.admitEntries(source, ledger, 1, async () => 'stored')
   await expect(admit('ledgerAppend')).rejects.toThrow(OUTCOMES.pendingBytes)
   expect(await admit('forward')).toBe('stored')
 })

@@ -2,7 +2,8 @@
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
-import { LONG_TICKS, SimBroker, type SimBrokerOptions } from '../../support/simulated/sim-broker.ts'
+import { MESSAGE_TYPE_DELAY } from '../../../src/broker/machine/index.ts'
+import { delayed, LONG_TICKS, SimBroker, type SimBrokerOptions } from '../../support/simulated/sim-broker.ts'
 import { SimCluster } from '../../support/simulated/sim-resend.ts'
 
 const ledger = 'l'
@@ -238,6 +239,60 @@ test('a refused upload is released at once, also at the quota', async () => {
     expect(await codeOf(call('SaveSnapshot', { ...chunk, offset: 1, ...change }))).not.toBe('ok')
     expect(sim.ledgers.retainedBytes).toBe(retainedBytes)
   }
+})
+
+const UPLOADED_BYTES = 230_000
+
+/** A ledger has filled its share, a tiny one has taken some of the rest, and the first is uploading a snapshot. */
+async function startAtQuota() {
+  const started = await start(SMALL)
+  const { call, append } = started
+  await call('CreateLedger', { name: 'tiny', retention: {} })
+  while ((await codeOf(append(1, 10_000))) === 'ok');
+  while ((await codeOf(append(1, 1_000))) === 'ok');
+  await call('Append', { ledger: 'tiny', entries: [Buffer.alloc(2_000)] })
+  const { lastIndex: index, lastAppendedAtMs: appendedAtMs } = await call('Status')
+  const upload = { index, appendedAtMs, uploadId: 'u' }
+  const saveChunk = (offset: number) =>
+    call('SaveSnapshot', { ...upload, offset, data: Buffer.alloc(10_000) })
+  for (let offset = 0; offset < UPLOADED_BYTES; offset += 10_000) await saveChunk(offset)
+  return { ...started, upload }
+}
+
+const appendTiny = (sim: SimBroker): Promise<string> =>
+  codeOf(new SimCluster({ a: sim }).call('Ledger', 'Append', { ledger: 'tiny', entries: [Buffer.from('x')] }))
+
+test.each([
+  ['is refused', 'SaveSnapshot', { data: Buffer.alloc(30_000) }, 'LIMIT_REACHED'],
+  ['is aborted', 'AbortSnapshot', {}, 'ok'],
+  ['completes', 'SaveSnapshot', { checksum: crc32(Buffer.alloc(UPLOADED_BYTES)) }, 'ok'],
+])('an upload beyond the quota that %s refuses no other application', async (_, name, request, code) => {
+  const { sim, call, append, upload } = await startAtQuota()
+  await sim.finish(sim.admin.createTopic('reminders', MESSAGE_TYPE_DELAY, 1))
+  const expectOnlyOwnRefused = async (): Promise<void> => {
+    // The account is measured between the rounds.
+    for (let round = 0; round < 2; round++) {
+      const reminder = delayed('reminders', 'x', sim.broker.storeTime() + 60_000)
+      expect(await codeOf(sim.finish(sim.broker.operations.send(reminder)))).toBe('ok')
+      expect([await appendTiny(sim), await codeOf(append(1, 1_000))]).toEqual(['ok', 'LIMIT_REACHED'])
+      await sim.run(1_500, 500)
+    }
+  }
+  await expectOnlyOwnRefused()
+  expect(await codeOf(call(name, { ...upload, offset: UPLOADED_BYTES, ...request }))).toBe(code)
+  await expectOnlyOwnRefused()
+})
+
+test('a new leader that finds an upload beyond the quota admits other ledgers again after its end', async () => {
+  const { sim: former } = await startAtQuota()
+  await former.finish(former.broker.close())
+  const sim = await SimBroker.start({ ...LONG_TICKS, ...SMALL, after: former })
+  while (!sim.broker.log.leading) await sim.run(250, 250)
+  await sim.finish(sim.broker.room.kept.measure())
+  expect(await appendTiny(sim)).toBe('LIMIT_REACHED')
+  await new SimCluster({ a: sim }).call('Ledger', 'AbortSnapshot', { ledger, uploadId: 'u' })
+  await sim.finish(sim.broker.room.kept.measure())
+  expect(await appendTiny(sim)).toBe('ok')
 })
 
 test('an upload outlasts a full disk, on which it can be aborted and a snapshot discarded', async () => {

@@ -23,6 +23,8 @@ export interface Holding<Owner> {
   readonly bytes: number
   /** What the owner was charged before, plus what admission has granted since. A new leader treats all bytes as granted. */
   readonly grantedBytes: number
+  /** The owner stands for many, such as all ledgers. Admission gives each of them a share, so together they may exceed one. */
+  readonly hasManyShares?: boolean
 }
 
 interface Charge<Owner> extends Holding<Owner> {
@@ -58,7 +60,11 @@ function absorbGrowth(charges: readonly Charge<unknown>[], capacity: number): vo
     .sort((one, other) => other.bytes - one.bytes)
   for (const charge of charges.filter(isOverrun).sort((one, other) => excessOf(one) - excessOf(other))) {
     const [before, growth] = [{ capacity, total }, excessOf(charge)]
-    if (!fitsShare({ ...before, growth }, charge.chargedBytes)) continue
+    const fits =
+      charge.hasManyShares === true
+        ? total + growth + leastRoom.growth <= capacity
+        : fitsShare({ ...before, growth }, charge.chargedBytes)
+    if (!fits) continue
     // The largest owner with room is the first to lose it.
     const largest = descending.find((other) => !isOverrun(other) && fitsShare(before, other.bytes))
     if (largest !== undefined && !fitsShare({ capacity, total: total + growth }, largest.bytes)) continue

@@ -3,6 +3,7 @@ import type { TopicId } from '../../machine/commands.ts'
 import type { MachineView } from '../../machine/machine-view.ts'
 import type { KeptBytes } from './kept-bytes.ts'
 import { overrunsOf } from './overruns.ts'
+import { SnapshotExcess } from './snapshot-excess.ts'
 
 /** A topic, all ledgers, or the wills and retained messages of MQTT. */
 export type QuotaOwner = TopicId | 'ledgers' | 'mqtt'
@@ -10,6 +11,7 @@ export type QuotaOwner = TopicId | 'ledgers' | 'mqtt'
 type BytesByTopic = ReadonlyMap<TopicId, number>
 
 export class QuotaAccount {
+  readonly excess = new SnapshotExcess()
   readonly #view: MachineView
   readonly #kept: KeptBytes
   readonly #quota: () => number
@@ -28,6 +30,7 @@ export class QuotaAccount {
       cleared: () => {
         this.#overruns = new Map()
         this.#settledQuota = undefined
+        this.excess.clear()
       },
     })
   }
@@ -42,14 +45,14 @@ export class QuotaAccount {
     return this.#overruns
   }
 
-  /** All kept data, with the overruns. */
+  /** All kept data, with the overruns and the excess of ledgers. */
   get totalBytes(): number {
     return this.#view.pinnedBytes + this.#kept.total
   }
 
   get chargedBytes(): number {
     const { overruns } = this
-    let bytes = this.totalBytes
+    let bytes = this.totalBytes - this.excess.totalBytes
     if (overruns.size === 0) return bytes
     for (const [owner, overrun] of overruns) bytes -= Math.min(overrun, this.bytesOf(owner))
     return bytes
@@ -63,7 +66,8 @@ export class QuotaAccount {
   }
 
   bytesOf(owner: QuotaOwner, kept: BytesByTopic = this.#kept.byTopic): number {
-    if (typeof owner === 'string') return this.#view.pinnedBytesOf(owner)
+    if (owner === 'ledgers') return this.#view.pinnedBytesOf(owner) - this.excess.totalBytes
+    if (owner === 'mqtt') return this.#view.pinnedBytesOf(owner)
     return (kept.get(owner) ?? 0) + this.pendingBytesOf(owner)
   }
 
@@ -92,7 +96,7 @@ export class QuotaAccount {
       const overrun = this.#overruns.get(owner) ?? 0
       const grantedBytes = Math.max(0, this.bytesOf(owner, admitted) + this.#enteredBytes(owner) - overrun)
       const bytes = this.bytesOf(owner, kept)
-      return { owner, bytes, grantedBytes }
+      return { owner, bytes, grantedBytes, hasManyShares: typeof owner === 'string' }
     })
     return overrunsOf(holdings, quota)
   }

@@ -8,6 +8,8 @@ import { assert } from '../../../base/assert.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { OPEN_TRANSACTION_BYTES_MAX, OPEN_TRANSACTIONS_MAX, TIMERS_MAX } from '../../../base/limits.ts'
 import type { SendRequest } from '../../leader-port.ts'
+import { chargedBytesOf } from '../../ledger/snapshot-quota.ts'
+import type { LedgerView } from '../../machine/ledger/view.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../../machine/index.ts'
 import type { TopicId } from '../../machine/primitives.ts'
 import type { MachineView } from '../../machine/machine-view.ts'
@@ -99,11 +101,18 @@ export class RetainedBudget {
     if (refusal !== undefined) throw refusal
   }
 
-  /** Runs an append to a ledger that holds `heldBytes`. Throws LIMIT_REACHED beyond the share of the ledger. */
-  async admitEntries<T>(heldBytes: number, bytes: number, append: () => Promise<T>): Promise<T> {
-    requirePendingMemory(this.#view, { ledgerBytes: heldBytes })
-    this.#requireBytes('ledgers', heldBytes, bytes)
+  /** Runs an append to a ledger. Throws LIMIT_REACHED beyond the share of the ledger. */
+  async admitEntries<T>(ledger: LedgerView, bytes: number, append: () => Promise<T>): Promise<T> {
+    requirePendingMemory(this.#view, { ledgerBytes: chargedBytesOf(ledger) })
+    if (!this.#grants(ledger, bytes)) this.#refuseBytes('ledger')
     return this.#run({ timers: 0, halves: 0, bytes }, append)
+  }
+
+  /** Stores a chunk of a snapshot that may exceed the share of its ledger (`snapshot-excess.ts`). */
+  admitBeyondShare<T>(ledger: LedgerView, bytes: number, save: () => Promise<T>): Promise<T> {
+    if (this.#grants(ledger, bytes)) return this.#run({ timers: 0, halves: 0, bytes }, save)
+    this.account.excess.begin(ledger)
+    return save()
   }
 
   /** An owner's request for this many more bytes of the quota. An owner with an overrun finds no capacity. */
@@ -156,13 +165,25 @@ export class RetainedBudget {
         refuse(`at most ${count.capacity} transactions with ${size.capacity} bytes can be open`, 'topic')
     }
     requirePendingMemory(view, { topicId })
-    this.#requireBytes(topicId, this.account.bytesOf(topicId), bytes)
+    if (!this.#admits(topicId, this.account.bytesOf(topicId) + this.#bytes, bytes)) this.#refuseBytes('topic')
   }
 
-  #requireBytes(owner: QuotaOwner, heldBytes: number, bytes: number): void {
-    if (this.#admits(owner, heldBytes + this.#bytes, bytes)) return
+  /** Whether the growth and the excess of a ledger fit its share. If so, the excess is charged from now on. */
+  #grants(ledger: LedgerView, bytes: number): boolean {
+    const { excess } = this.account
+    const excessBytes = excess.bytesOf(ledger)
+    const fits = this.#admits(
+      'ledgers',
+      chargedBytesOf(ledger) - excessBytes + this.#bytes,
+      excessBytes + bytes,
+    )
+    if (fits) excess.end(ledger)
+    return fits
+  }
+
+  #refuseBytes(owner: 'topic' | 'ledger'): never {
     const text = `delayed messages, open transactions, ledger entries and other retained data may not take more than half of the retention size, ${this.#bytesMax()} bytes`
-    refuse(text, owner === 'ledgers' ? 'ledger' : 'topic')
+    refuse(text, owner)
   }
 
   /** Beyond half of the quota the account is measured more often, so that consuming makes room soon. */

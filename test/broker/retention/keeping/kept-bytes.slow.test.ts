@@ -123,7 +123,12 @@ test('an append to a ledger needs pending memory and a share of the budget, whic
   Object.assign(view, { hasPendingMemory: ({ ledgerBytes }) => ledgerBytes < 100, memoryShare: () => 1 })
   const budget = new RetainedBudget(view, () => 1_000, account)
   const totalDuring = async (): Promise<number> => budget.demandOf('ledgers', 0).total
-  expect([await budget.admitEntries(99, 10, totalDuring), await totalDuring()]).toEqual([10, 0])
-  await expect(budget.admitEntries(100, 10, totalDuring)).rejects.toMatchObject({ code: 'LIMIT_REACHED' })
-  await expect(budget.admitEntries(0, 1_000, totalDuring)).rejects.toThrow('this ledger has no share left')
+  const ledgerOf = (bytes: number) => ({ bytes, entries: 0, snapshots: [], uploads: [] })
+  expect([await budget.admitEntries(ledgerOf(99), 10, totalDuring), await totalDuring()]).toEqual([10, 0])
+  await expect(budget.admitEntries(ledgerOf(100), 10, totalDuring)).rejects.toMatchObject({
+    code: 'LIMIT_REACHED',
+  })
+  await expect(budget.admitEntries(ledgerOf(0), 1_000, totalDuring)).rejects.toThrow(
+    'this ledger has no share left',
+  )
 })
