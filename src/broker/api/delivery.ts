@@ -20,6 +20,7 @@ export type {
   QueueName,
 } from '../consume/offsets/offset-operations.ts'
 export { endsReply, fitsReply } from '../consume/receive/reply-size.ts'
+export { releaseMessage, releaseRefusal } from '../consume/settle/release-message.ts'
 export { skipMessage } from '../consume/settle/skip-message.ts'
 export { expiresAtOf, TIME_TO_LIVE_PROPERTY, wasSentWithTimeToLive } from '../consume/settle/time-to-live.ts'
 export type { Readiness, Watchers } from '../consume/receive/watchers.ts'

@@ -221,7 +221,7 @@ export interface ChangeInvisible {
 export interface Release {
   readonly type: 'release'
   readonly deliveries: readonly (Delivery & { readonly deadline?: Millis })[]
-  /** The deliveries did reach a client, which is shutting down, so their attempts count. Each has a deadline. */
+  /** The deliveries may have reached a client, so their attempts count: it is shutting down, or an operator releases them. Each has a deadline. */
   readonly counts?: true
 }
 

@@ -25,6 +25,7 @@ import { shellWord } from '../../base/text/shell-word.ts'
 import { SERVED_LEVEL } from '../../broker/machine/levels.ts'
 import { countText } from '../../ops/format.ts'
 import { cliCommand } from '../../ops/program-path.ts'
+import { addGroupRelease } from './group-release.ts'
 import { addGroupSkip } from './group-skip.ts'
 import { addGroupWhy } from './group-why.ts'
 import { addGroupReset } from './group-reset.ts'
@@ -87,6 +88,7 @@ export function addGroupCommand(program: Command): void {
     .description('show the settings of a consumer group and its progress in each queue')
     .action(describe)
   addGroupWhy(group)
+  addGroupRelease(group)
   addGroupSkip(group)
   addGroupReset(group)
   withCommonOptions(group.command('delete <NAME>'))

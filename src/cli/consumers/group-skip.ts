@@ -1,27 +1,20 @@
 /** `group skip`: ends one message for a consumer group. */
 import type { Command } from 'commander'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-calls.ts'
-import { scopeOf } from '../clients/cluster-scope.ts'
 import { announceAndConfirm, type Announced, type Preview } from '../input/announcement.ts'
-import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
-import { whole } from '../options/whole-option.ts'
+import { withCommonOptions } from '../options/cli-options.ts'
 import { say } from '../output/terminal.ts'
+import { type PlaceOptions, placeText, withPlaceOptions } from './message-place.ts'
 
-interface SkipOptions extends CommonOptions {
-  readonly topic: string
-  readonly queue: number
-  readonly offset: number
+interface SkipOptions extends PlaceOptions {
   readonly deadLetter?: true
   readonly yes?: true
 }
 
 /** Adds the verb to `group`. */
 export function addGroupSkip(group: Command): void {
-  withCommonOptions(group.command('skip <NAME>'))
+  withPlaceOptions(withCommonOptions(group.command('skip <NAME>')))
     .description('skip or dead-letter one message that a consumer group cannot finish')
-    .requiredOption('--topic <TOPIC>', 'topic of the message')
-    .requiredOption('--queue <N>', 'queue of the message', whole(0, 2 ** 32 - 1))
-    .requiredOption('--offset <N>', 'queue offset of the message', whole(0, Number.MAX_SAFE_INTEGER))
     .option('--dead-letter', 'keep the message as a dead letter of the group')
     .option('--yes', 'skip the confirmation')
     .action(skip)
@@ -29,8 +22,7 @@ export function addGroupSkip(group: Command): void {
 
 async function skip(group: string, options: SkipOptions): Promise<void> {
   const { topic, queue: queueId, offset, deadLetter = false } = options
-  const scope = scopeOf(options).brokerGroups.join(',')
-  const message = `message ${topic}[${scope === '' ? '' : `${scope}/`}${queueId}]@${offset}`
+  const message = placeText(options)
   const preview = async (): Promise<Preview | undefined> =>
     deadLetter
       ? undefined

@@ -17,6 +17,8 @@ import type {
   RedriveDeadLettersRequest,
   RedriveDeadLettersResponse,
   RedriveSelectedDeadLettersRequest,
+  ReleaseMessageRequest,
+  ReleaseMessageResponse,
   ResetOffsetsRequest,
   ResetOffsetsResponse,
   ResetPreview,
@@ -242,6 +244,14 @@ export async function inspectGroup(
     deadLetters: sumOf(parts, (value) => value.deadLetters),
     coverage: coverageOf(answers),
   }
+}
+
+export async function releaseMessage(
+  cluster: GroupClients,
+  request: ReleaseMessageRequest,
+): Promise<ReleaseMessageResponse> {
+  const holder = await onlyHolder(cluster, request.topic, request)
+  return cluster.on(holder).admin('ReleaseMessage', { ...request, brokerGroups: [] })
 }
 
 export async function skipMessage(

@@ -7,7 +7,7 @@ import type { Action } from '../../base/access/access.ts'
 import type { Creation } from '../../base/access/creation.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { type GroupChange, withinGroupShares } from '../../broker/api/catalog.ts'
-import { skipMessage } from '../../broker/api/delivery.ts'
+import { releaseMessage, skipMessage } from '../../broker/api/delivery.ts'
 import type { AdminService, Declaration } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import { GROUP, TOPIC } from '../../rpc/checks/field-limits.ts'
@@ -292,6 +292,16 @@ export function adminService(core: Core): AdminService<AdminCalls> {
           `Group:${group} on Topic:${topic}${keepUnconsumed === false ? ' (keep nothing)' : ''}`,
         merge: subscriptions.updateSubscription,
         run: (request) => admin.subscriptions.update(request),
+      },
+      ReleaseMessage: {
+        ...CATALOG,
+        requires: ({ group, topic }) => [onGroup(group, 'Update'), readsTopic(topic)],
+        audit: ({ group, topic }) => `Group:${group} on Topic:${topic}`,
+        merge: consumers.releaseMessage,
+        target: 'leader',
+        call: 'releaseMessage',
+        bytesMax: FIELDS_TO_FIELDS,
+        runOnLeader: async (request) => ({ released: await releaseMessage(broker, request) }),
       },
       SkipMessage: {
         ...CATALOG,

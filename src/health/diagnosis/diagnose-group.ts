@@ -388,6 +388,8 @@ function aboutMessage(facts: GroupFacts, queue: LaggingQueue, cause: Cause, { en
   const place = ['--topic', topic, ...placeFlags(queue)]
   const skip = ['group', 'skip', facts.group, ...place]
   const remedies = queue.progress === 'pull' ? [] : [[...skip, '--dead-letter'], skip]
+  if (queue.isReleasable && queue.heldMs >= STALLED_MS)
+    remedies.unshift(['group', 'release', facts.group, ...place])
   return {
     ...finding(cause, text, ['trace', ...place], ...remedies),
     message: { topic, brokerGroup, queueId, offset, attempts, holder },

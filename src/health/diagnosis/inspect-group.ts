@@ -14,7 +14,7 @@ import {
   withBacklog,
 } from '../../broker/api/catalog.ts'
 import { reconsumeTimesOf } from '../../broker/api/classic.ts'
-import { isLimited, queueBacklog, topicsReadBy } from '../../broker/api/delivery.ts'
+import { isLimited, queueBacklog, releaseRefusal, topicsReadBy } from '../../broker/api/delivery.ts'
 import { type Broker, readBarrier } from '../../broker/api/lifecycle.ts'
 import type { ClaimDetail, GroupView, QueueNumber, TopicView } from '../../broker/api/state.ts'
 import type {
@@ -153,9 +153,10 @@ function inspectQueue(broker: Broker, group: GroupView, status: GroupQueueStatus
     isOrdered: group.fifo,
     holdings: {},
     failing: 0,
+    isReleasable: false,
     ...(filterWait !== undefined && { filterWait }),
     ...(liteTopic !== undefined && { liteTopic }),
-    ...(progress === 'claims' && claimFacts(machine.claimDetails(group.id, queue), now)),
+    ...(progress === 'claims' && claimFacts(group, machine.claimDetails(group.id, queue), now)),
   }
 }
 
@@ -174,7 +175,7 @@ function obstacleOf(
   return status.inFlight >= machine.inFlightMax(group.id) ? 'full' : ''
 }
 
-function claimFacts(claims: Iterable<ClaimDetail>, now: number): Partial<LaggingQueue> {
+function claimFacts(group: GroupView, claims: Iterable<ClaimDetail>, now: number): Partial<LaggingQueue> {
   const holdings: Record<string, number> = {}
   const heldMs = (claim: ClaimDetail): number =>
     claim.visibleAt > now ? Math.max(0, now - claim.firstClaimedAt) : 0
@@ -200,6 +201,7 @@ function claimFacts(claims: Iterable<ClaimDetail>, now: number): Partial<Lagging
     isOrdered: worst.laneKey !== undefined,
     holder: holderOf(worst),
     heldMs: heldMs(worst),
+    isReleasable: releaseRefusal(group, worst) === undefined,
   }
 }
 

@@ -56,6 +56,11 @@ export type AdminCalls = {
   readonly ResetOffsets: { readonly request: ResetOffsetsRequest; readonly response: ResetOffsetsResponse }
   /** What ResetOffsets would do now. Changes nothing. */
   readonly PreviewReset: { readonly request: ResetOffsetsRequest; readonly response: ResetPreview }
+  /**
+   * Ends the invisible time of one delivered message, and of the later ones of its message group, so that they are delivered again.
+   * The delivery counts as an attempt, so a last attempt is refused. A repeat releases the delivery that then holds the message.
+   */
+  readonly ReleaseMessage: { readonly request: ReleaseMessageRequest; readonly response: ReleaseMessageResponse }
   /** Ends one delivered message for a group, or moves it to the group's dead letters. A repeat changes nothing. */
   readonly SkipMessage: { readonly request: SkipMessageRequest; readonly response: SkipMessageResponse }
   /** Gives the oldest dead letters of a group back to it. */
@@ -1135,6 +1140,8 @@ export interface LaggingQueue {
   readonly holdings: Readonly<Record<string, number>>
   /** The number of unacknowledged messages with more than one attempt. */
   readonly failing: number
+  /** ReleaseMessage would accept the message. */
+  readonly isReleasable: boolean
   readonly filterWait?: FilterWait
   readonly liteTopic?: string
   /** Only from a group that has joined a cluster. */
@@ -1155,6 +1162,20 @@ export interface ConsumerFilter {
   readonly clientIds: readonly string[]
   /** The message waits for this filter. */
   readonly isAwaited: boolean
+}
+
+export interface ReleaseMessageRequest {
+  readonly group: string
+  readonly topic: string
+  readonly queueId: number
+  readonly offset: number
+  /** The broker group that holds the message; can be empty if only one holds the topic. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface ReleaseMessageResponse {
+  /** The number of released messages. 0 if the message is finished or already visible. */
+  readonly released: number
 }
 
 export interface SkipMessageRequest {

@@ -233,6 +233,12 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       'dledger.v1.Admin',
       ['InspectGroup', ['Get Group:g'], { group: 'g' }],
       [
+        'ReleaseMessage',
+        ['Update Group:g', 'Sub Topic:t'],
+        { group: 'g', topic: 't', offset: 1_000_000 },
+        'BAD_REQUEST',
+      ],
+      [
         'SkipMessage',
         ['Update Group:g', 'Sub Topic:t'],
         { group: 'g', topic: 't', offset: 1_000_000 },

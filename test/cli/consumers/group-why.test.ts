@@ -1,8 +1,9 @@
-/** What `group why` and `group skip` print, for given responses. */
+/** What `group why`, `group release` and `group skip` print, for given responses. */
 import { Command } from 'commander'
 import { afterEach, expect, test, vi } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { AdminClient } from '../../../src/ops/clients/admin-client.ts'
+import { addGroupRelease } from '../../../src/cli/consumers/group-release.ts'
 import { addGroupSkip } from '../../../src/cli/consumers/group-skip.ts'
 import { unknownSubject } from '../../../src/cli/consumers/group-why.ts'
 
@@ -39,4 +40,18 @@ test.each([
   addGroupSkip(group)
   await group.parseAsync(`skip g --topic t --queue 0 --offset 7 --yes ${flags}`.split(' '), { from: 'user' })
   expect(JSON.parse(String(write.mock.lastCall?.[0])).unconsumedMessages).toBe(count)
+})
+
+test.each([
+  [0, '', 'No consumer of group g holds message t[0]@7.'],
+  [1, '', 'Released message t[0]@7 for group g.'],
+  [3, '', 'Released message t[0]@7 and 2 later messages of its message group for group g.'],
+  [3, ' --json', '{"group":"g","topic":"t","queueId":0,"offset":7,"released":3}'],
+])('a release of %i messages%s is reported', async (released, flags, line) => {
+  vi.spyOn(AdminClient.prototype, 'call').mockResolvedValue({ released })
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  const group = new Command()
+  addGroupRelease(group)
+  await group.parseAsync(`release g --topic t --queue 0 --offset 7${flags}`.split(' '), { from: 'user' })
+  expect(write).toHaveBeenCalledWith(`${line}\n`)
 })

@@ -1,11 +1,12 @@
 /** The diagnosis of a simulated broker's groups, and the remedies that it names. */
 import type { Command } from 'commander'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { diagnoseMqtt } from '../../../src/health/diagnosis/diagnose-mqtt.ts'
 import { type DiagnosisCalls, explainBacklog } from '../../../src/health/diagnosis/explain-backlog.ts'
 import type { Finding } from '../../../src/health/diagnosis/finding.ts'
 import { inspectGroup } from '../../../src/health/diagnosis/inspect-group.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
+import { releaseMessage } from '../../../src/broker/consume/settle/release-message.ts'
 import { skipMessage } from '../../../src/broker/consume/settle/skip-message.ts'
 import { cliProgram } from '../../../src/cli/cli-program.ts'
 import { groupRequest, message, requestKey, SimBroker } from '../../support/simulated/sim-broker.ts'
@@ -41,6 +42,11 @@ const receive = (invisibleMs: number, messagesMax = 1) =>
   sim.finish(sim.receive({ messagesMax, invisibleMs }))
 const skip = (offset: number, deadLetter = false) =>
   sim.finish(skipMessage(sim.broker, { ...PLACE, offset, deadLetter }))
+const release = (offset: number) => sim.finish(releaseMessage(sim.broker, { ...PLACE, offset }))
+const offersRelease = async (): Promise<boolean> =>
+  (await why(client())).findings.some(({ commands }) =>
+    commands.includes('group release g --topic t --queue 0 --offset 0'),
+  )
 const commit = (offset: number) =>
   sim.finish(sim.broker.classic.commitOffset({ ...PLACE, requestKey: requestKey(), offset }))
 const causes = async (...clients: object[]) => (await why(...clients)).findings.map(({ cause }) => cause)
@@ -104,11 +110,63 @@ test.each(KINDS)(
     expect((await why(client(), client('other'))).findings).toMatchObject([
       { cause: 'held', message: { offset: 0, holder: 'client' } },
     ])
+    expect(await offersRelease()).toBe(false)
+    await expect(release(0)).rejects.toThrow('commits offsets')
     await expect(skip(1)).rejects.toThrow('committed offset, 0')
     expect([await skip(0, deadLetter), await skip(0, deadLetter)]).toEqual([true, false])
     expect(await why(client())).toMatchObject({ lag: 1, deadLetters: Number(deadLetter) })
   },
 )
+
+test.each(BOTH.flatMap((fifo) => [1, 2].map((attempt) => ({ fifo, attempt }))))(
+  'a message whose response was lost is delivered again after the offered release: %o',
+  async ({ fifo, attempt }) => {
+    await start(fifo, 3)
+    if (attempt === 2) await receive(1_000, 3).then(() => sim.run(1_500, 100))
+    const lost = await sim.finish(sim.receive({ messagesMax: 3, invisibleMs: 60_000, autoRenew: true }))
+    await sim.finish(sim.broker.operations.handedOver(lost.map(({ receipt }) => receipt)))
+    expect(await offersRelease()).toBe(false)
+    await stall()
+    expect(await offersRelease()).toBe(true)
+    const offsets = fifo ? [0, 1, 2] : [0]
+    expect([await release(0), await release(0)]).toEqual([offsets.length, 0])
+    const again = await receive(60_000, 3)
+    expect(again.map(({ offset }) => offset)).toEqual(offsets)
+    expect(again[0].attempt).toBe(attempt + 1)
+    const receipts = [lost[0].receipt, again[0].receipt]
+    const ack = sim.broker.operations.ack({ requestKey: requestKey(), clientId: 'client', receipts })
+    expect([await sim.finish(ack), await release(0)]).toEqual([[false, true], 0])
+  },
+)
+
+test('a release that a renewal overtakes is repeated', async () => {
+  await start(false)
+  const [{ receipt }] = await receive(60_000)
+  const { log, operations } = sim.broker
+  const propose = log.propose.bind(log)
+  vi.spyOn(log, 'propose').mockImplementationOnce(async (command) => {
+    await operations.changeInvisible({ requestKey: requestKey(), receipt, invisibleMs: 90_000 })
+    return propose(command)
+  })
+  expect(await release(0)).toBe(1)
+  expect(await receive(1_000)).toMatchObject([{ offset: 0, attempt: 2 }])
+})
+
+test('a release makes no dead letter, and passes no earlier message', async () => {
+  await start(true, 3)
+  const limitAttempts = (attempts: number) =>
+    sim.finish(sim.admin.updateGroup({ ...groupRequest('g', 'earliest', 0, attempts), fifo: true }))
+  await limitAttempts(1)
+  await receive(600_000, 2)
+  await stall()
+  expect(await offersRelease()).toBe(false)
+  await expect(release(0)).rejects.toThrow('last attempt')
+  await expect(release(1)).rejects.toThrow('an earlier message')
+  await expect(release(2)).rejects.toThrow('not in flight')
+  await limitAttempts(2)
+  expect(await release(0)).toBe(2)
+  expect(await receive(1_000)).toMatchObject([{ offset: 0, attempt: 2 }])
+})
 
 test('a classic group keeps its message until the dead letter is stored', async () => {
   await start(false)

@@ -4,14 +4,13 @@ import { millis, queueOffset } from '../../../base/brand.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import type { Broker } from '../../broker.ts'
 import { expectReply } from '../../catalog/name-resolver.ts'
-import { queueOf } from '../../catalog/topic-queues.ts'
 import { reconsumeTimesOf, retryMessage } from '../../classic/retry-message.ts'
-import type { Command, QueuePlace, Reply } from '../../machine/commands.ts'
+import type { Command, Reply } from '../../machine/commands.ts'
 import { encodeCommand } from '../../machine/index.ts'
-import type { ClaimDetail, GroupView, TopicView } from '../../machine/view.ts'
-import { readBarrier } from '../../replicated-log.ts'
+import type { ClaimDetail } from '../../machine/view.ts'
 import { clientHash } from '../client-liveness.ts'
 import { queueBacklog } from '../offsets/group-lags.ts'
+import { type MessagePlace, openClaimOf, type ResolvedPlace, resolvePlace } from './named-message.ts'
 import { NO_POINTER } from './skip-unreadable.ts'
 
 /** A step fails if a consumer receives or returns the message at the same time. */
@@ -19,52 +18,24 @@ const STEPS_MAX = 8
 const OPERATOR = 'group skip'
 const OPERATOR_HOLD_MS = millis(10_000)
 
-export interface SkipRequest {
-  readonly group: string
-  readonly topic: string
-  readonly queueId: number
-  readonly offset: number
+export interface SkipRequest extends MessagePlace {
   readonly deadLetter: boolean
 }
 
-interface Skip extends QueuePlace {
-  readonly group: GroupView
-  readonly topic: TopicView
+interface Skip extends ResolvedPlace {
   readonly deadLetter: boolean
 }
 
 /** False if the group has already finished the message. Throws BAD_REQUEST for a message that it has not reached. */
 export async function skipMessage(broker: Broker, request: SkipRequest): Promise<boolean> {
-  const { machine, names } = broker
-  const { queueId, offset, deadLetter } = request
-  await readBarrier(broker.log)
-  const group = await names.group(request.group)
-  const topic = await names.topic(request.topic)
-  const queue = queueOf(machine, topic, queueId)
-  if (queue === undefined || offset >= (machine.queue(queue)?.nextOffset ?? 0))
-    throw new BrokerError('BAD_REQUEST', `topic "${topic.name}" has no message ${offset} in queue ${queueId}`)
-  if (queueBacklog(machine, group.id, queue) === undefined)
-    throw new BrokerError('BAD_REQUEST', `consumer group "${group.name}" does not read this queue`)
-  const skip = { group, topic, queue, offset: queueOffset(offset), deadLetter }
-  return group.isPulled(topic.id) ? skipCommitted(broker, skip) : skipClaimed(broker, skip)
+  const skip = { ...(await resolvePlace(broker, request)), deadLetter: request.deadLetter }
+  return skip.group.isPulled(skip.topic.id) ? skipCommitted(broker, skip) : skipClaimed(broker, skip)
 }
 
 async function skipClaimed(broker: Broker, skip: Skip): Promise<boolean> {
-  const { machine } = broker
-  const { group, queue, offset } = skip
   for (let step = 0; step < STEPS_MAX; step++) {
-    if (machine.stateOf(group.id, queue, offset) === 'done') return false
-    const claim = [...machine.claimDetails(group.id, queue)].find((one) => one.offset === offset)
-    if (claim === undefined)
-      throw new BrokerError(
-        'BAD_REQUEST',
-        'the message is not in flight; "group reset" passes undelivered messages',
-      )
-    if (claim.isBehindInLane)
-      throw new BrokerError(
-        'BAD_REQUEST',
-        'an earlier message of the same message group must be finished first',
-      )
+    const claim = openClaimOf(broker.machine, skip)
+    if (claim === undefined) return false
     // Only a held message can be ended.
     if (claim.visibleAt <= broker.now()) await hold(broker, skip, claim)
     else if (await end(broker, skip, claim)) return true

@@ -64,6 +64,23 @@ export abstract class ClaimReads extends ConsumerReads {
     }
   }
 
+  /** The deliveries that have a holder and a future deadline, among a message and the other open messages of its lane. */
+  heldInLaneOf(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): readonly Receipt[] {
+    const claim = this.state.groups.consumer(groupId, queue)?.inFlight.get(offset)
+    return (claim === undefined ? [] : (claim.lane?.open ?? [claim]))
+      .filter(
+        ({ batch, visibleAt }) =>
+          batch !== undefined && visibleAt > this.state.timeWithLeader && hasDeadline(visibleAt),
+      )
+      .map((held) => ({
+        groupId,
+        queue: held.consumer.queue.queue,
+        offset: held.offset,
+        attempt: held.delivery,
+        deadline: held.visibleAt,
+      }))
+  }
+
   /**
    * The deliveries of a group that wait for a retry, in all topics or in one with its retry topic. A FIFO message is not
    * retried while later messages of its lane are invisible, so those wait with it.

@@ -7,6 +7,7 @@ import type { KnownGroup } from '../../../../src/base/cluster/broker-groups.ts'
 import { utf8 } from '../../../../src/base/bytes.ts'
 import type { PolicyUpdate } from '../../../../src/broker/catalog/policy-update.ts'
 import { inspectGroup } from '../../../../src/health/diagnosis/inspect-group.ts'
+import { releaseMessage } from '../../../../src/broker/consume/settle/release-message.ts'
 import { skipMessage } from '../../../../src/broker/consume/settle/skip-message.ts'
 import { declareSubscription } from '../../../../src/broker/subscription/declare-subscription.ts'
 import { ForwardAdmin } from '../../../../src/broker/forward/forward-admin.ts'
@@ -146,13 +147,15 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
       return broker.offsetReset.reset({ requestKey: scratch.key(), ...target, to, value })
     },
   ],
-  skip: [
+  releaseOrSkip: [
     2,
     async ({ broker, admin }, scratch) => {
       const group = scratch.group()
       const { queues } = await inspectGroup(broker, admin, group)
       if (queues.length === 0) return false
       const place = queues.find(({ attempts }) => attempts > 0) ?? scratch.prng.pick(queues)
+      if (place.isReleasable && place.heldMs > 0 && place.offset % 2 === 1)
+        return releaseMessage(broker, { ...place, group })
       scratch.cluster.accounts.requests.addSkip(group, place)
       return skipMessage(broker, { ...place, group, deadLetter: scratch.prng.pick([true, false]) })
     },

@@ -133,6 +133,7 @@ const givenUp: Story = {
     `${ADMIN}/RedriveDeadLetters`,
     `${ADMIN}/InspectGroup`,
     `${ADMIN}/PreviewReset`,
+    `${ADMIN}/ReleaseMessage`,
     `${ADMIN}/SkipMessage`,
     `${ADMIN}/RedriveSelectedDeadLetters`,
   ],
@@ -160,6 +161,8 @@ const givenUp: Story = {
     await newGroup(calls, 'skipper')
     await send(calls, 'skipped', { body: 'skipped' })
     await received(calls, 'skipped', 'skipper')
+    await calls.ask(`${ADMIN}/ReleaseMessage`, { group: 'skipper', topic: 'skipped' })
+    expect(bodies(await received(calls, 'skipped', 'skipper'))).toEqual(['skipped'])
     await calls.ask(`${ADMIN}/SkipMessage`, { group: 'skipper', topic: 'skipped', deadLetter: true })
     return async (after) => {
       expect(await after.ask(`${ADMIN}/InspectGroup`, { group: 'skipper' })).toMatchObject({

@@ -56,6 +56,8 @@ test('the general commands show all clients, and take and show JMS names', async
   expect(share).toContain('MQTT share fleet: a lag of 0 messages')
   expect(tail).toMatch(/reports\.out\[.* a\|2Eb$/m)
   const remedy = /group skip .*--dead-letter/.exec(why)?.[0] ?? ''
+  const release = remedy.replaceAll("'", '').replace('skip', 'release').split(' ').slice(0, -1)
+  await expect(cli(...release)).rejects.toThrow('a JMS consumer holds the message')
   expect(await cli(...remedy.replaceAll("'", '').split(' '))).toContain('Dead-lettered')
   expect(
     await cluster.call('dledger.v1.Admin/InspectGroup', { group: 'JMS_QUEUE_orders|2Ein' }),
