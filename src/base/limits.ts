@@ -68,12 +68,10 @@ export const LAST_ATTEMPT_GRACE_MS = 30_000
 export const RENEW_BELOW_MS = 20_000
 export const RENEW_TOTAL_MS_MAX = 3 * 3600_000
 export const LEADER_GRACE_MS = 60_000
-/** The different filters with which the running consumers of one group can read a topic. */
+/** The different filters with which one consumer group can read a topic at a time. */
 export const RUNNING_FILTERS_MAX = 16
-/** A receiver's filter ends this long after the receiver was last polling or busy. */
-export const FILTER_SILENCE_MS = 30_000
-/** How long after its last poll a receiver can count as busy, unless it sends heartbeats and holds a message. */
-export const FILTER_BUSY_MS_MAX = 600_000
+/** A filter ends this long after its last use. It must exceed the interval at which RocketMQ's gRPC clients repeat their settings. */
+export const FILTER_LIFETIME_MS = 600_000
 export const ANSWER_BEFORE_DEADLINE_MS = 500
 export const REQUESTS_WAITING_MAX = 20_000
 export const REQUEST_BYTES_WAITING_MAX = 256 * MIB

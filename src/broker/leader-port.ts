@@ -150,8 +150,14 @@ export interface LeaderOperations {
    * unconfirmed delivery expires, because its reply may have been lost with the member that was sending it.
    */
   handedOver(receipts: readonly Receipt[]): Promise<void>
-  /** A group's first contact with these topics. Missing topics are skipped. */
-  contact(group: string, topics: readonly string[], clientId: string, isSessionless?: boolean): Promise<void>
+  /** A group's first contact with these topics. Missing topics are skipped. `filters` has the consumer's filter for each topic, if any. */
+  contact(
+    group: string,
+    topics: readonly string[],
+    clientId: string,
+    isSessionless?: boolean,
+    filters?: readonly (MessageFilter | undefined)[],
+  ): Promise<void>
   /** The client is shutting down: its claimed messages become visible. */
   terminate(clientId: string, group: string | null): Promise<void>
   /** Records activity of the client on any member. */

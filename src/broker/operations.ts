@@ -40,6 +40,8 @@ import { isOtherMessage } from './queue/other-message.ts'
 import type { TransactionMover } from './transaction/transaction-mover.ts'
 import type { GroupProtocols } from './classic/group-protocols.ts'
 import type { GroupFilters } from './filter/group-filters.ts'
+import type { MessageFilter } from './filter/message-filter.ts'
+import { ALL_MESSAGES } from './filter/tag-filter.ts'
 import type { Admission } from './write/admission.ts'
 
 export interface OperationsOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'reader'> {
@@ -229,16 +231,18 @@ export class Operations implements LeaderOperations {
     topics: readonly string[],
     clientId: string,
     isSessionless = false,
+    filters: readonly (MessageFilter | undefined)[] = [],
   ): Promise<void> {
     this.#requireLeading()
     this.clientSeen(clientId)
     const { view } = this.#options
     if (topics.length === 0) await this.#names.contact(group, null)
-    for (const name of topics) {
+    for (const [at, name] of topics.entries()) {
       const topic = view.topic(name)
       if (topic === undefined) continue
-      const contacted = await this.#names.contact(group, topic, { clientId, isSessionless })
-      this.#options.filters.announced(contacted, name, clientId)
+      const filter = filters[at] ?? ALL_MESSAGES
+      const first = { clientId, isSessionless, filter: filter.text }
+      this.#options.filters.announced(await this.#names.contact(group, topic, first), name, filter)
     }
   }
 
@@ -247,7 +251,6 @@ export class Operations implements LeaderOperations {
     this.#options.liveness.ended(clientId)
     const groupId = group === null ? null : this.#options.view.group(group)?.id
     if (groupId === undefined) return
-    this.#options.filters.withdraw(clientId, groupId)
     this.#flushAcks()
     await releaseClientInSteps(this.#options, {
       type: 'releaseClient',

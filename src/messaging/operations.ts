@@ -1,6 +1,6 @@
 /** Every operation that a member forwards to a leader. */
 import { CLASSIC_OPERATIONS } from './classic/operations.ts'
-import { CLIENT_SEEN, CONTACT, HEARTBEAT, TERMINATE } from './clients/client-life.ts'
+import { CLIENT_SEEN, CONTACT, FILTERED_CONTACT, HEARTBEAT, TERMINATE } from './clients/client-life.ts'
 import { ACKNOWLEDGE } from './consume/acknowledge.ts'
 import { HANDED_OVER, RELEASE } from './consume/claim-reports.ts'
 import { WATCH } from './consume/cluster-receive.ts'
@@ -39,6 +39,7 @@ export const OPERATIONS: readonly LeaderOperation<unknown, unknown>[] = [
   SYNC_LITE,
   HEARTBEAT,
   CONTACT,
+  FILTERED_CONTACT,
   CLIENT_SEEN,
   TERMINATE,
   QUERY_ROUTE,

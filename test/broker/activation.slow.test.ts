@@ -130,7 +130,7 @@ test('a new leader runs one opening at a time', async () => {
 test('an attribute of the next level is refused where it arrives, also by a follower that still replays', () => {
   for (const level of [1, SERVED_LEVEL]) {
     expect(() => requireGroupLevel({ level }, { unordered: true })).toThrow('needs format level 19')
-    expect(() => requireGroupLevel({ level }, { lossyFilters: true })).not.toThrow()
+    expect(() => requireGroupLevel({ level }, { liteWildcard: true })).not.toThrow()
   }
 })
 

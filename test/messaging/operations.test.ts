@@ -93,6 +93,7 @@ const SAMPLES: Readonly<Record<string, readonly [request: object, result?: unkno
   syncLite: [{ ...names, action: 'replace', names: ['a', 'b'], version: 9, from: 'tail', value: 6 }],
   heartbeat: [{ group: 'billing' }],
   contact: [{ group: 'billing', topics: ['orders', 'returns'] }],
+  filteredContact: [{ group: 'billing', topics: ['orders'], filters: [read.filter] }],
   clientSeen: [{}],
   notifyTermination: [{ group: undefined }],
   queryRoute: [{ topic: 'orders' }, [{ ...offer, queueCount: 8 }]],

@@ -118,7 +118,7 @@ export function parseGroupConfig(value: unknown): ParsedGroupConfig {
 /** All settings that a `SubscriptionGroupConfig` expresses, for an `UpdateGroup` that keeps the others. */
 export function groupUpdateOf(
   policy: PolicyUpdate,
-): Omit<GroupSettings, 'lossyFilters' | 'deliveryRateMax' | 'inFlightMax' | 'unordered'> {
+): Omit<GroupSettings, 'deliveryRateMax' | 'inFlightMax' | 'unordered'> {
   const {
     deliveryRateMax: _rate,
     inFlightMax: _inFlight,

@@ -17,7 +17,6 @@ const QUOTA_HELP = `lite topic subscriptions per client (initially ${LITE_SUBSCR
 const PAUSE_HELP = 'deliver no messages to the group'
 const BROADCAST_HELP = 'refuse the pulls of broadcasting classic consumers'
 const RETRY_QUEUES_HELP = 'queues of the retry topic of classic consumers (initially 1)'
-const LOSSY_HELP = 'let a classic consumer skip messages that only the filter of another consumer matches'
 const RATE_HELP = 'deliver at most N messages per second in each broker group; 0 for no limit'
 const IN_FLIGHT_HELP = 'deliver no more while N messages are unacknowledged in a broker group; 0 for no limit'
 const WILDCARD_HELP = 'share all lite topics of the parent topic among the clients, which subscribe to none'
@@ -146,19 +145,7 @@ export const GROUP_TAGGED_OPTIONS = {
     help: {},
     label: { en: 'whichBrokerWhenConsumeSlowly', zh: 'whichBrokerWhenConsumeSlowly' },
   },
-  // Below format level 18 every group behaves so, and the attribute is not stored.
-  lossyFilters: {
-    kind: 'boolean',
-    tag: 7,
-    default: false,
-    flag: '--lossy-filters',
-    help: { create: LOSSY_HELP, update: LOSSY_HELP },
-    sentence: () => 'Classic consumers with different filters lose messages.',
-    label: {
-      en: 'Classic consumers skip what other filters match',
-      zh: '经典消费者跳过其他过滤条件匹配的消息',
-    },
-  },
+  // Tag 7 is retired (`group-policy.ts`).
   deliveryRateMax: {
     kind: 'count',
     tag: 8,
@@ -270,11 +257,8 @@ export interface BackoffSettings {
 
 export type GroupSettings = Settings<typeof GROUP_ATTRIBUTES> & BackoffSettings
 
-/**
- * All that `UpdateGroup` sets, from a protobuf message. It omits `lossyFilters`, which the upgrade sets in each broker group
- * separately, and which only an update that names it may change.
- */
-export function groupSettingsIn(message: Partial<GroupSettings> | null): Omit<GroupSettings, 'lossyFilters'> {
+/** All that `UpdateGroup` sets, from a protobuf message. */
+export function groupSettingsIn(message: Partial<GroupSettings> | null): GroupSettings {
   const {
     backoffDelaysMs = [],
     backoffInitialMs = 0,
@@ -282,8 +266,7 @@ export function groupSettingsIn(message: Partial<GroupSettings> | null): Omit<Gr
     backoffMultiplier = 0,
   } = message ?? {}
   const backoff = { backoffDelaysMs, backoffInitialMs, backoffMaxMs, backoffMultiplier }
-  const { lossyFilters: _, ...settings } = settingsIn(GROUP_ATTRIBUTES, message)
-  return { ...settings, ...backoff }
+  return { ...settingsIn(GROUP_ATTRIBUTES, message), ...backoff }
 }
 
 /**

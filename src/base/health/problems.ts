@@ -28,8 +28,6 @@ export const PROBLEMS = {
   'rejoin-pending': 'The group was restored or recovered, and has not rejoined its cluster',
   'subscriptions-differ': 'The members of `consumerGroup` have different subscriptions',
   'filter-awaited': 'A message of `topic` waits for a consumer of `consumerGroup` whose filter matches it',
-  'filters-lossy':
-    'Classic consumers of `consumerGroup` have different filters for `topic`, and lose messages',
   overloaded: 'Connections or calls were refused in the last minute',
   'memory-limit': 'The memory limit is too small, or has refused sends',
   'memory-exhausted': 'The leader refuses all sends for lack of memory',

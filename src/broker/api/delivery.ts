@@ -25,8 +25,8 @@ export { skipMessage } from '../consume/settle/skip-message.ts'
 export { expiresAtOf, TIME_TO_LIVE_PROPERTY, wasSentWithTimeToLive } from '../consume/settle/time-to-live.ts'
 export type { Readiness, Watchers } from '../consume/receive/watchers.ts'
 export { expiryInTopic } from '../delivery/verdict.ts'
-export { UNKNOWN_FILTERS } from '../filter/filter-record.ts'
-export { INHERITED_CLIENT_ID, type RunningFilters } from '../filter/running-filters.ts'
+export { filterId } from '../filter/message-filter.ts'
+export type { RunningFilters } from '../filter/running-filters.ts'
 export type {
   LeaderOperations,
   ReceivedMessage,

@@ -1,7 +1,7 @@
 /** The stored form of a message, its parts for each protocol, and filters. */
 export type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
 export type { MessageFilter } from '../filter/message-filter.ts'
-export { parseFilter } from '../filter/parse-filter.ts'
+export { legalFilter, parseFilter } from '../filter/parse-filter.ts'
 export { tagHash } from '../filter/tag-filter.ts'
 export {
   attributeHashes,

@@ -4,10 +4,12 @@ import { BrokerError } from '../../base/errors.ts'
 import { checkClientId, checkInteger, checkText } from '../../base/text/request-rules.ts'
 import { TOOLS_GROUP } from '../../base/text/system-names.ts'
 import type { LeaseTerms } from '../lease/leases.ts'
+import { parseSubscription } from '../filter/parse-filter.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import { CLASSIC_SUBSCRIPTIONS_MAX } from '../machine/classic/classic-group.ts'
 import { supersedes } from '../machine/classic/membership.ts'
 import type { GroupId } from '../machine/commands.ts'
+import { NO_FILTER } from '../machine/subscription/subscription-commands.ts'
 import type { GroupView } from '../machine/view.ts'
 import { type ClassicContext, proposeClassic } from './classic-context.ts'
 import type { ClassicMember, ClassicSubscription } from './classic-operations.ts'
@@ -57,7 +59,14 @@ export class GroupMembers {
     const startsAtOldest = member.consumeFromWhere === 'CONSUME_FROM_FIRST_OFFSET'
     const hasOtherTopics = subscriptions.filter(({ topic }) => !isRetryTopic(topic)).length > 1
     const first = { startsAtOldest, hasOtherTopics, user }
-    await Promise.all(subscriptions.map(({ topic }) => this.#context.names.subscribe(name, topic, first)))
+    await Promise.all(
+      subscriptions.map((one) =>
+        this.#context.names.subscribe(name, one.topic, {
+          ...first,
+          filter: parseSubscription(one)?.text ?? NO_FILTER,
+        }),
+      ),
+    )
   }
 
   async unregister(name: string, clientId: string): Promise<void> {
@@ -65,7 +74,6 @@ export class GroupMembers {
     const group = this.#context.view.group(name)
     if (group === undefined) return
     await proposeClassic(this.#context, { type: 'leaveGroup', groupId: group.id, clientId })
-    this.#context.filters.withdraw(clientId, group.id)
   }
 
   /** Removes the group's silent members from the log. */

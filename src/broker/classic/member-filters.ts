@@ -5,11 +5,8 @@
  * A classic client filters by tag again and commits past what it drops, so it cannot be sent the union of the running
  * filters.
  */
-import { rethrowInvariant } from '../../base/assert.ts'
-import { BrokerError } from '../../base/errors.ts'
-import { CONSUME_ACTIVELY, UNKNOWN_FILTERS } from '../filter/filter-record.ts'
-import type { FilterCall } from '../filter/group-filters.ts'
-import { isSameFilter, type MessageFilter } from '../filter/message-filter.ts'
+import { CONSUME_ACTIVELY } from '../filter/filter-record.ts'
+import { isSameFilter, isStandIn, type MessageFilter } from '../filter/message-filter.ts'
 import { parseSubscription } from '../filter/parse-filter.ts'
 import type { RunningFilters } from '../filter/running-filters.ts'
 import { ALL_MESSAGES } from '../filter/tag-filter.ts'
@@ -28,18 +25,25 @@ const NO_MESSAGES: MessageFilter = {
   matches: () => false,
 }
 
+/** What the heartbeats of a group's members have said. */
+interface Heard {
+  /** The client id of each connection, in the order of their last heartbeats. */
+  readonly clientIds: Map<string, string>
+  /** By client id and topic, in the same order. */
+  readonly filters: Map<string, ReadonlyMap<string, MessageFilter>>
+}
+
 export class MemberFilters {
   readonly #filters: ClassicContext['filters']
-  /** For each group, the client id of each connection, in the order of their last heartbeats. */
-  readonly #clientIds = new WeakMap<GroupView, Map<string, string>>()
+  readonly #heard = new WeakMap<GroupView, Heard>()
 
   constructor({ filters }: Pick<ClassicContext, 'filters'>) {
     this.#filters = filters
   }
 
   /**
-   * Registers a heartbeat's filters, and then calls `join`, which may replace the subscriptions in the log. Throws
-   * LIMIT_REACHED.
+   * Calls `join`, which may replace the subscriptions in the log, and then uses the heartbeat's filters. No message therefore
+   * waits for a consumer that the group refuses. Throws LIMIT_REACHED.
    */
   async heartbeat(
     group: GroupView,
@@ -48,48 +52,34 @@ export class MemberFilters {
     join: () => Promise<void>,
   ): Promise<void> {
     if (member.isBroadcasting) return join()
-    const calls: FilterCall[] = []
-    try {
-      for (const subscription of subscriptions) {
-        const filter = isRetryTopic(subscription.topic) ? undefined : parseSubscription(subscription)
-        if (filter === undefined || (filter === ALL_MESSAGES && member.consumeType === CONSUME_ACTIVELY))
-          continue
-        const call = this.#enter(group, subscription.topic, filter, member.clientId)
-        if (call !== undefined) calls.push(call)
-      }
-      this.#noteConnection(group, member)
-      await Promise.all(calls.flatMap(({ settled }) => settled ?? []))
-      await join()
-    } finally {
-      for (const call of calls) {
-        call.settled?.catch(rethrowInvariant)
-        this.#filters.leave(call)
-      }
+    const own = new Map<string, MessageFilter>()
+    for (const subscription of subscriptions) {
+      const filter = isRetryTopic(subscription.topic) ? undefined : parseSubscription(subscription)
+      if (filter !== undefined && !(filter === ALL_MESSAGES && member.consumeType === CONSUME_ACTIVELY))
+        own.set(subscription.topic, filter)
     }
-    if (member.consumeType !== CONSUME_ACTIVELY)
-      for (const [topic, filters] of this.#filters.of(group.id) ?? [])
-        if (!subscriptions.some((one) => one.topic === topic)) filters.withdraw(member.clientId)
-    this.#filters.heard(group, member.clientId)
+    await Promise.all([...own].map(([topic, filter]) => this.#filters.prepare(group, topic, filter)))
+    await join()
+    this.#noteHeartbeat(group, member, own)
+    await Promise.all(
+      [...own].map(
+        async ([topic, filter]) => this.#filters.use(group, topic, filter, member.clientId).settled,
+      ),
+    )
   }
 
-  /** A pull's own expression replaces that of its member's heartbeat. Wait for the result, if there is one. Throws LIMIT_REACHED. */
-  notePull(
-    group: GroupView,
-    { topic, filter, peer = '', isGroupFilter }: ClassicPullRequest,
-  ): Promise<void> | undefined {
-    const clientId = isGroupFilter === true ? undefined : this.#clientIds.get(group)?.get(peer)
-    if (clientId === undefined || isRetryTopic(topic)) return undefined
-    const known = this.#filters.of(group.id)?.get(topic)?.filterOf(clientId)?.filter
-    if (known !== undefined && isSameFilter(known, filter)) return undefined
-    const isMember = group.classic?.members.some((member) => member.clientId === clientId) === true
-    const call = isMember ? this.#enter(group, topic, filter, clientId) : undefined
-    return call && Promise.resolve(call.settled).finally(() => this.#filters.leave(call))
+  /** A member's pull is a use of its filter. Wait for the result, if there is one. Throws LIMIT_REACHED. */
+  notePull(group: GroupView, pull: ClassicPullRequest): Promise<void> | undefined {
+    const clientId = this.#heard.get(group)?.clientIds.get(pull.peer ?? '')
+    if (clientId === undefined || isRetryTopic(pull.topic)) return undefined
+    const filter = pull.isGroupFilter === true ? this.#ownFilter(group, pull) : pull.filter
+    return filter && this.#filters.use(group, pull.topic, filter, clientId).settled
   }
 
   /** The running filters that the pull must respect, if any. */
-  filtersOf(group: GroupView, { topic, filter }: ClassicPullRequest): RunningFilters | undefined {
+  filtersOf(group: GroupView, { topic }: ClassicPullRequest): RunningFilters | undefined {
     if (group.classic?.hasClusteringMembers !== true || isRetryTopic(topic)) return undefined
-    return this.#filters.isLossy(group) ? undefined : this.#filters.open(group, topic, filter)
+    return this.#filters.open(group, topic)
   }
 
   /**
@@ -99,33 +89,40 @@ export class MemberFilters {
   withOwnFilter(group: GroupView, pull: ClassicPullRequest, filters: RunningFilters): ClassicPullRequest {
     const first = filters.all[0]?.filter
     if (pull.isGroupFilter !== true || first === undefined) return pull
-    if (!filters.areSeveral && first !== UNKNOWN_FILTERS)
-      return isSameFilter(first, pull.filter) ? pull : { ...pull, filter: first }
-    const clientId = this.#clientIds.get(group)?.get(pull.peer ?? '')
-    const own = clientId === undefined ? undefined : filters.filterOf(clientId)?.filter
+    const own = filters.areSeveral || isStandIn(first) ? this.#ownFilter(group, pull) : first
     // A detached read leaves the subscription's record of its filter alone.
-    return own === undefined ? { ...pull, filter: NO_MESSAGES, isDetached: true } : { ...pull, filter: own }
+    if (own === undefined) return { ...pull, filter: NO_MESSAGES, isDetached: true }
+    return isSameFilter(own, pull.filter) ? pull : { ...pull, filter: own }
   }
 
-  /** A lossy group's filters serve only `status`, so their limit refuses no consumer. */
-  #enter(group: GroupView, topic: string, filter: MessageFilter, clientId: string): FilterCall | undefined {
-    try {
-      return this.#filters.enter(group, topic, filter, 'member', clientId)
-    } catch (error) {
-      if (error instanceof BrokerError && this.#filters.isLossy(group)) return undefined
-      throw error
-    }
+  #ownFilter(group: GroupView, { peer = '', topic }: ClassicPullRequest): MessageFilter | undefined {
+    const heard = this.#heard.get(group)
+    return heard?.filters.get(heard.clientIds.get(peer) ?? '')?.get(topic)
   }
 
-  #noteConnection(group: GroupView, { clientId, address }: ClassicMember): void {
-    const clientIds = this.#clientIds.getOrInsertComputed(group, () => new Map<string, string>())
+  #noteHeartbeat(
+    group: GroupView,
+    { clientId, address }: ClassicMember,
+    own: Map<string, MessageFilter>,
+  ): void {
+    const { clientIds, filters } = this.#heard.getOrInsertComputed(group, () => ({
+      clientIds: new Map(),
+      filters: new Map(),
+    }))
     const isKnown = clientIds.get(address) === clientId
-    clientIds.delete(address)
-    clientIds.set(address, clientId)
-    if (isKnown) return
-    // A pull on this connection may be held until its client is known.
-    this.#filters.wake(group)
     const countMax = CONNECTIONS_PER_MEMBER_MAX * ((group.classic?.members.length ?? 0) + 1)
-    for (const oldest of clientIds.keys()) if (clientIds.size > countMax) clientIds.delete(oldest)
+    setNewest(clientIds, address, clientId, countMax)
+    setNewest(filters, clientId, own, countMax)
+    // A pull on this connection may be held until its client is known.
+    if (!isKnown) this.#filters.wake(group)
+  }
+}
+
+function setNewest<Value>(map: Map<string, Value>, key: string, value: Value, countMax: number): void {
+  map.delete(key)
+  map.set(key, value)
+  for (const oldest of map.keys()) {
+    if (map.size <= countMax) break
+    map.delete(oldest)
   }
 }

@@ -1,10 +1,13 @@
 /**
  * What a leader leaves to its successor about the running filters of a group and topic.
  *
- * Rule: the group's recorded filter matches whatever a running filter matches, or else a lease says that the filters differ.
- * A group with one unchanging filter therefore writes nothing.
+ * Rule: the group's recorded filter matches whatever the only running filter matches, or else each filter has a lease, whose
+ * name holds the expression. A group with one unchanging filter therefore writes nothing, and a new leader starts the lifetime of
+ * that filter anew.
+ *
+ * A lease cannot be shortened. An operator's end of a filter is therefore a second lease, which outlasts the first and cancels it.
  */
-import { BrokerError } from '../../base/errors.ts'
+import { FILTER_LIFETIME_MS } from '../../base/limits.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { BrokerContext } from '../context.ts'
 import { encodeCommand } from '../machine/index.ts'
@@ -16,99 +19,145 @@ import {
 } from '../machine/subscription/subscription-commands.ts'
 import type { GroupView } from '../machine/view.ts'
 import { ignoreDiskFull } from '../retention/space/group-disk-space.ts'
-import type { MessageFilter } from './message-filter.ts'
-import { parseFilter, parseSubscription } from './parse-filter.ts'
-import type { RunningFilters } from './running-filters.ts'
-import { ALL_MESSAGES } from './tag-filter.ts'
+import { distinctText, isNamedBy } from './message-filter.ts'
+import { parseSubscription } from './parse-filter.ts'
+import { type RunningFilters, silentMs } from './running-filters.ts'
 
 /** The consume type of a classic consumer that states its filter in each pull. Its heartbeat may say `*` instead. */
 export const CONSUME_ACTIVELY = 'CONSUME_ACTIVELY'
 
-/** Stands for the previous leader's filters if they are not known. It matches every message, and equals no other filter. */
-export const UNKNOWN_FILTERS: MessageFilter = {
-  ...ALL_MESSAGES,
-  text: { language: 'opaque', expression: '*' },
-}
-
-const LEASE_MS = 30_000
-/** A lease with less time left is renewed. It exceeds the pause between two rounds of `GroupFilters`. */
-const LEASE_LEFT_MS_MIN = 15_000
+const USE_PREFIX = 'filter/'
+const END_PREFIX = 'filter-end/'
+/** A filter that is in use renews its lease every 30 s. */
+const LEASE_MS = FILTER_LIFETIME_MS + 30_000
+/** Log time and monotonic time drift apart, which must not renew the lease of an inherited filter. */
+const DRIFT_MS = 1_000
 /** Twice the interval at which a subscription records a poll that finds nothing. */
 const UNUSED_MS = 2 * HOUR_MS
 
-export interface RecordOptions extends Pick<BrokerContext, 'view' | 'log'> {
+export interface RecordOptions extends Pick<BrokerContext, 'view' | 'log' | 'now' | 'clock'> {
   readonly timeWithLeader: () => number
 }
 
-/** The start of a leader's term, on each clock. */
-export interface TermStart {
-  readonly mono: number
-  readonly logTime: number
-  readonly timeWithLeader: number
-}
+export class FilterRecord {
+  readonly #options: RecordOptions
+  #termStart = { logTime: 0, timeWithLeader: 0 }
+  /** By `placeOf`, the filters that earlier leaders have leased. Computed at the first need. */
+  #leased: Map<string, FilterText[]> | undefined
 
-/** Takes or renews the lease if the rule requires it. A full disk must stop no consumer, so it leaves that to a later call. */
-export async function recordFilters(
-  { view, log, timeWithLeader }: RecordOptions,
-  group: GroupView,
-  topic: string,
-  { all }: RunningFilters,
-): Promise<void> {
-  const recorded = recordedFilter(view, group, topic)
-  const isCovered =
-    all.length <= 1 &&
-    (isSameFilterText(recorded, NO_FILTER) ||
-      all.every(({ filter }) => isSameFilterText(filter.text, recorded)))
-  if (isCovered) return
-  const name = leaseOf(group, topic)
-  if ((view.leases.get(name)?.expiresAt ?? 0) - timeWithLeader() >= LEASE_LEFT_MS_MIN) return
-  await log
-    .propose(encodeCommand({ type: 'setLeases', ttlMs: LEASE_MS, names: [name] }))
-    .catch(ignoreDiskFull)
-}
+  constructor(options: RecordOptions) {
+    this.#options = options
+  }
 
-/**
- * A filter that matches whatever the consumers of the previous leader may want; `undefined` if there were none. `first` is
- * the first filter that this leader has seen.
- */
-export function inheritedFilter(
-  view: MachineView,
-  group: GroupView,
-  topic: string,
-  term: TermStart,
-  first: MessageFilter,
-): MessageFilter | undefined {
-  if ((view.leases.get(leaseOf(group, topic))?.expiresAt ?? 0) > term.timeWithLeader) return UNKNOWN_FILTERS
-  const { firstUsedAt = 0, usedAt = 0 } = view.subscriptions.find(group.id, topic)?.fields ?? {}
-  const wasRead = firstUsedAt > 0 && firstUsedAt < term.logTime && term.logTime - usedAt < UNUSED_MS
-  if (!wasRead && announcedFilter(group, topic) === undefined) return undefined
-  const recorded = recordedFilter(view, group, topic)
-  return isSameFilterText(recorded, first.text) ? first : parseRecorded(recorded)
-}
+  startTerm(): void {
+    const { now, timeWithLeader } = this.#options
+    this.#termStart = { logTime: now(), timeWithLeader: timeWithLeader() }
+    this.#leased = undefined
+  }
 
-/** A filter that this version cannot evaluate may match any message. */
-export function parseRecorded({ language, expression }: FilterText): MessageFilter {
-  try {
-    return language === 'opaque' ? UNKNOWN_FILTERS : parseFilter(language, expression)
-  } catch (error) {
-    if (error instanceof BrokerError) return UNKNOWN_FILTERS
-    throw error
+  /** Adds the filters that earlier leaders have left, and that have not ended. */
+  inherit(group: GroupView, topic: string, into: RunningFilters): void {
+    const { view, timeWithLeader, clock } = this.#options
+    const adopt = (text: FilterText, usedAt: number): void => {
+      const silence = timeWithLeader() - usedAt
+      if (silence < FILTER_LIFETIME_MS && !this.#isCancelled(group, topic, text))
+        into.adopt(text, clock.mono() - silence)
+    }
+    this.#leased ??= leasedFilters(view, this.#termStart.timeWithLeader)
+    for (const text of this.#leased.get(placeOf(group, topic)) ?? [])
+      adopt(text, this.#expiry(USE_PREFIX, group, topic, text) - FILTER_LIFETIME_MS)
+    const recorded = recordedFilter(view, group, topic)
+    // Leases name all filters, so a recorded filter without one has ended before them.
+    const isCurrent = into.all.length === 0 || into.named(recorded) !== undefined
+    if (isCurrent && this.#wasRead(group, topic)) adopt(recorded, this.#termStart.timeWithLeader)
+  }
+
+  /** Whether the rule requires leases. */
+  needsLeases(group: GroupView, topic: string, { all }: RunningFilters): boolean {
+    if (all[0] === undefined || all.length > 1) return all.length > 1
+    const { filter } = all[0]
+    const recorded = recordedFilter(this.#options.view, group, topic)
+    if (this.#isCancelled(group, topic, recorded)) return true
+    return !isSameFilterText(recorded, NO_FILTER) && !isNamedBy(filter, recorded)
+  }
+
+  /** Takes or renews the lease of each filter. */
+  async lease(group: GroupView, topic: string, { all }: RunningFilters): Promise<void> {
+    const [now, mono] = [this.#options.timeWithLeader(), this.#options.clock.mono()]
+    const renewals = all.flatMap((running) => {
+      const [text, silence] = [distinctText(running.filter), silentMs(running, mono)]
+      const leftMs = this.#expiry(USE_PREFIX, group, topic, text) - now
+      const isValid =
+        leftMs + DRIFT_MS >= FILTER_LIFETIME_MS - silence && !this.#isCancelled(group, topic, text)
+      if (isValid || silence >= FILTER_LIFETIME_MS) return []
+      return this.#take(leaseOf(USE_PREFIX, group, topic, text), Math.ceil(LEASE_MS - silence))
+    })
+    await Promise.all(renewals)
+  }
+
+  /** Records that an operator has ended the filter. */
+  end(group: GroupView, topic: string, text: FilterText): Promise<void> {
+    return this.#take(leaseOf(END_PREFIX, group, topic, text), LEASE_MS)
+  }
+
+  /** Whether an operator has ended the filter in the last `ms`. */
+  isEndedWithin(group: GroupView, topic: string, text: FilterText, ms: number): boolean {
+    return this.#expiry(END_PREFIX, group, topic, text) - LEASE_MS >= this.#options.timeWithLeader() - ms
+  }
+
+  #isCancelled(group: GroupView, topic: string, text: FilterText): boolean {
+    const end = this.#expiry(END_PREFIX, group, topic, text)
+    return end > -Infinity && end >= this.#expiry(USE_PREFIX, group, topic, text)
+  }
+
+  #wasRead(group: GroupView, topic: string): boolean {
+    const { firstUsedAt = 0, usedAt = 0 } =
+      this.#options.view.subscriptions.find(group.id, topic)?.fields ?? {}
+    const { logTime } = this.#termStart
+    const wasUsed = firstUsedAt > 0 && firstUsedAt < logTime && logTime - usedAt < UNUSED_MS
+    return wasUsed || announcedFilter(group, topic) !== undefined
+  }
+
+  #expiry(prefix: string, group: GroupView, topic: string, text: FilterText): number {
+    return this.#options.view.leases.get(leaseOf(prefix, group, topic, text))?.expiresAt ?? -Infinity
+  }
+
+  /** A full disk must stop no consumer, so it leaves the lease to a later round. */
+  async #take(name: string, ttlMs: number): Promise<void> {
+    const command = encodeCommand({ type: 'setLeases', ttlMs, names: [name] })
+    await this.#options.log.propose(command).catch(ignoreDiskFull)
   }
 }
 
 export function recordedFilter(view: MachineView, group: GroupView, topic: string): FilterText {
   const read = view.subscriptions.find(group.id, topic)?.fields.filter
-  return announcedFilter(group, topic)?.text ?? read ?? NO_FILTER
+  return announcedFilter(group, topic) ?? read ?? NO_FILTER
 }
 
 /** The filter with which the group's classic push consumers are served. */
-function announcedFilter({ classic }: GroupView, topic: string): MessageFilter | undefined {
+function announcedFilter({ classic }: GroupView, topic: string): FilterText | undefined {
   const isPushed = classic?.members.some((one) => !one.isBroadcasting && one.consumeType !== CONSUME_ACTIVELY)
   const subscription =
     isPushed === true ? classic?.subscriptions.find((one) => one.topic === topic) : undefined
-  return subscription && parseSubscription(subscription)
+  return subscription && parseSubscription(subscription)?.text
 }
 
-function leaseOf({ id }: GroupView, topic: string): string {
-  return `filters/${id}/${topic}`
+function leasedFilters({ leases }: MachineView, now: number): Map<string, FilterText[]> {
+  const byPlace = new Map<string, FilterText[]>()
+  for (const [name, { expiresAt }] of leases) {
+    if (!name.startsWith(USE_PREFIX) || expiresAt <= now) continue
+    const [place, language, expression] = JSON.parse(name.slice(USE_PREFIX.length)) as LeaseKey
+    byPlace.getOrInsertComputed(place, () => []).push({ language, expression })
+  }
+  return byPlace
+}
+
+type LeaseKey = readonly [place: string, language: FilterText['language'], expression: string]
+
+function leaseOf(prefix: string, group: GroupView, topic: string, text: FilterText): string {
+  return prefix + JSON.stringify([placeOf(group, topic), text.language, text.expression] satisfies LeaseKey)
+}
+
+function placeOf({ id }: GroupView, topic: string): string {
+  return `${id}/${topic}`
 }

@@ -1,56 +1,45 @@
 /**
- * The leader's registry of the filters that running consumers use. A planner or a pull skips a message only if none of the
- * filters of its group and topic matches it (docs/decisions/consuming.md#several-filters-in-one-group).
+ * The leader's registry of running filters. A planner or a pull skips a message only if none of the filters of its group and
+ * topic matches it (docs/decisions/consuming.md#several-filters-in-one-group).
  *
- * A filter starts with a consumer's call or heartbeat. It ends in `#settle`, and nowhere else.
+ * A filter starts with a consumer's read or classic heartbeat. It ends in `#settle`, and nowhere else.
  */
 import { assert, rethrowInvariant } from '../../base/assert.ts'
-import { notLeader } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
+import { FILTER_LIFETIME_MS } from '../../base/limits.ts'
 import type { BrokerContext } from '../context.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { ReceiveRequest } from '../leader-port.ts'
 import { MESSAGE_TYPE_LITE } from '../machine/catalog/topics.ts'
 import type { GroupId, TopicId } from '../machine/commands.ts'
-import { type FilterText, isSameFilterText } from '../machine/subscription/subscription-commands.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import type { SubscriptionUses } from '../subscription/subscription-uses.ts'
-import { FilterLifetime, type LifetimeOptions } from './filter-lifetime.ts'
+import { FilterRecord, recordedFilter, type RecordOptions } from './filter-record.ts'
+import { distinctText, filterId, isNamedBy, isStandIn, type MessageFilter } from './message-filter.ts'
 import {
-  inheritedFilter,
-  parseRecorded,
-  recordedFilter,
-  recordFilters,
-  type RecordOptions,
-  type TermStart,
-  UNKNOWN_FILTERS,
-} from './filter-record.ts'
-import type { MessageFilter } from './message-filter.ts'
-import {
-  awaitReports,
   exchangeWithPeers,
   type FilterReport,
-  mirror,
   type PeerFiltersOptions,
-  receiverFilters,
+  type ReportedFilter,
+  reportOf,
 } from './peer-filters.ts'
-import { type ConsumerKind, type FilterUse, INHERITED_CLIENT_ID, RunningFilters } from './running-filters.ts'
+import { type RunningFilter, RunningFilters, silentMs } from './running-filters.ts'
 
 const ROUND_EVERY_MS = 5_000
 const SCAN = 'running filters'
 
 export interface GroupFiltersOptions
-  extends LifetimeOptions,
-    RecordOptions,
+  extends RecordOptions,
     PeerFiltersOptions,
-    Pick<BrokerContext, 'logger'> {
+    Pick<BrokerContext, 'logger' | 'scheduler'> {
   readonly uses: Pick<SubscriptionUses, 'note'>
 }
 
 /** A call that keeps its filter running until `GroupFilters.leave`. */
 export interface FilterCall {
   readonly filters: RunningFilters
-  readonly use: FilterUse
-  /** Set if the call has changed the running filters. Wait for it before a read. */
+  readonly running: RunningFilter
+  /** Set if the call has started its filter. Wait for it before a read. */
   readonly settled: Promise<void> | undefined
 }
 
@@ -60,9 +49,9 @@ export class GroupFilters extends LeaderJob {
   readonly #options: GroupFiltersOptions
   /** By group and topic name. A classic consumer can subscribe to a topic that does not exist yet. */
   readonly #byGroup = new Map<GroupId, Map<string, RunningFilters>>()
-  /** The classic members whose heartbeat this leader has seen. */
-  #heard = new WeakMap<GroupView, Set<string>>()
-  #term: TermStart = { mono: 0, logTime: 0, timeWithLeader: 0 }
+  readonly #record: FilterRecord
+  /** Some filter has a lease to renew. A lone filter without one holds up no message, so a slow round can end it. */
+  #hasLeases = false
 
   constructor(options: GroupFiltersOptions) {
     super({
@@ -70,22 +59,23 @@ export class GroupFilters extends LeaderJob {
       name: 'filters',
       phrase: 'the filters of running consumers could not be maintained',
       everyMs: ROUND_EVERY_MS,
-      isDue: () => this.#byGroup.size > 0,
+      isDue: () => this.#hasLeases,
+      hasHousekeeping: () => this.#byGroup.size > 0,
       round: () => this.#round(),
     })
     this.#options = options
+    this.#record = new FilterRecord(options)
   }
 
   override start(): void {
-    const { clock, now, timeWithLeader } = this.#options
-    this.#term = { mono: clock.mono(), logTime: now(), timeWithLeader: timeWithLeader() }
-    this.#forget()
+    this.#record.startTerm()
+    this.#byGroup.clear()
     super.start()
   }
 
   override stop(): void {
     super.stop()
-    this.#forget()
+    this.#byGroup.clear()
   }
 
   /** By topic name. */
@@ -93,94 +83,76 @@ export class GroupFilters extends LeaderJob {
     return this.#byGroup.get(groupId)
   }
 
-  /** Whether the group's classic consumers skip messages that other consumers want. */
-  isLossy({ policy }: GroupView): boolean {
-    return policy.lossyFilters === true
-  }
-
-  /** As `enter`. `undefined` where each receiver filters for itself: in a lite topic, and for the pops of a lossy group. */
-  enterReceive(group: GroupView, topic: TopicView, request: ReceiveRequest): FilterCall | undefined {
-    const isPop = request.isPop === true
-    if (topic.messageType === MESSAGE_TYPE_LITE || (isPop && this.isLossy(group))) return undefined
-    const kind = isPop || request.isSessionless === true ? 'worker' : 'session'
-    return this.enter(group, topic.name, request.filter, kind, request.clientId)
-  }
-
-  /** Registers a client's filter. Throws LIMIT_REACHED. */
-  enter(
-    group: GroupView,
-    topic: string,
-    filter: MessageFilter,
-    kind: ConsumerKind,
-    clientId: string,
-  ): FilterCall {
-    const filters = this.open(group, topic, filter)
-    const known = filters.find(filter)?.uses.get(clientId)
-    const isKnown = known?.isWithdrawn === false
-    const mono = this.#options.clock.mono()
-    const use = isKnown ? known : filters.add(filter, kind, clientId, mono)
-    use.callCount++
-    use.calledMono = use.activeMono = mono
-    // One more client of the only filter changes nothing that a planner or the next leader depends on.
-    const isChanged = !isKnown && (filters.areSeveral || filters.all[0]?.uses.size === 1)
-    return { filters, use, settled: isChanged ? this.#started(group, topic, filters, filter) : undefined }
-  }
-
-  /** Takes another broker group's report, and returns the filters of the receivers here. Throws NOT_LEADER. */
-  async exchange(report: FilterReport): Promise<FilterText[]> {
-    const { view, log } = this.#options
-    if (!log.leading) throw notLeader()
-    await this.#learn(report)
-    const group = view.group(report.group)
-    const filters = group && this.#byGroup.get(group.id)?.get(report.topic)
-    if (group === undefined || filters === undefined) return []
-    return receiverFilters(filters, this.#lifetime(group, report.topic, filters))
-  }
-
-  leave({ filters, use }: FilterCall): void {
-    assert(use.callCount > 0, 'a call leaves once')
-    use.callCount--
-    use.calledMono = use.activeMono = this.#options.clock.mono()
-    if (use.isWithdrawn && use.callCount === 0 && filters.areSeveral) this.poke()
-  }
-
   /** The running filters. At the first call of a term, they are those of the previous leader. */
-  open(group: GroupView, topic: string, first: MessageFilter): RunningFilters {
+  open(group: GroupView, topic: string): RunningFilters {
     const known = this.#byGroup.get(group.id)?.get(topic)
     if (known !== undefined) return known
     const filters = new RunningFilters()
     this.#byGroup.getOrInsertComputed(group.id, () => new Map()).set(topic, filters)
-    this.schedule()
-    const inherited = inheritedFilter(this.#options.view, group, topic, this.#term, first)
-    if (inherited === undefined) return filters
-    const use = filters.add(inherited, 'inherited', INHERITED_CLIENT_ID, this.#term.mono)
-    if (!this.#lifetime(group, topic, filters).isRunning(use)) filters.all = []
+    this.#record.inherit(group, topic, filters)
+    if (filters.areSeveral) this.#keepRounds()
     return filters
   }
 
-  /** A client that is too busy to receive has announced itself, which keeps its latest filter running. */
-  announced(group: GroupView, topic: string, clientId: string): void {
-    const use = this.#byGroup.get(group.id)?.get(topic)?.filterOf(clientId)?.uses.get(clientId)
-    if (use?.kind === 'worker') use.calledMono = use.activeMono = this.#options.clock.mono()
+  /** Throws LIMIT_REACHED. `undefined` in a lite topic, where each receiver filters for itself. */
+  enterReceive(group: GroupView, topic: TopicView, request: ReceiveRequest): FilterCall | undefined {
+    if (topic.messageType === MESSAGE_TYPE_LITE) return undefined
+    const call = this.use(group, topic.name, request.filter, request.clientId)
+    call.running.callCount++
+    return call
   }
 
-  /** A classic member's heartbeat has been entered. */
-  heard(group: GroupView, clientId: string): void {
-    const heard = this.#heard.getOrInsertComputed(group, () => new Set<string>())
-    if (heard.has(clientId)) return
-    const members = new Set(group.classic?.members.map((member) => member.clientId))
-    for (const id of heard) if (!members.has(id)) heard.delete(id)
-    heard.add(clientId)
-    if (!this.#hasUnheardMembers(group)) this.#settleGroup(group).catch(rethrowInvariant)
+  leave({ running }: FilterCall): void {
+    assert(running.callCount > 0, 'a call leaves once')
+    running.callCount--
+    running.usedMono = this.#options.clock.mono()
   }
 
-  /** The client has left the group, or every group if none is given. */
-  withdraw(clientId: string, groupId: GroupId | null): void {
-    for (const id of groupId === null ? this.#byGroup.keys() : [groupId]) {
-      const group = this.#options.view.groupById(id)
-      const left = [...(this.#byGroup.get(id)?.values() ?? [])].filter((one) => one.withdraw(clientId))
-      if (group !== undefined && left.length > 0) this.#settleGroup(group).catch(rethrowInvariant)
-    }
+  /** Starts the filter, or its lifetime anew. The result needs no `leave`. Throws LIMIT_REACHED. */
+  use(group: GroupView, topic: string, filter: MessageFilter, clientId: string): FilterCall {
+    const filters = this.open(group, topic)
+    const mono = this.#options.clock.mono()
+    const known = filters.find(filter)
+    const running = known ?? filters.add(filter, mono)
+    running.usedMono = mono
+    if (clientId !== '') running.clientId = clientId
+    return { filters, running, settled: known ? undefined : this.#started(group, topic, filters, filter) }
+  }
+
+  /** A consumer is too busy to read. That starts no filter, because the consumer may never read. */
+  announced(group: GroupView, topic: string, filter: MessageFilter): void {
+    const running = this.open(group, topic).named(distinctText(filter))
+    if (running !== undefined) running.usedMono = this.#options.clock.mono()
+  }
+
+  /** Call it before `filter` may replace the recorded filter, and wait for the result. Throws LIMIT_REACHED. */
+  async prepare(group: GroupView, topic: string, filter: MessageFilter): Promise<void> {
+    const filters = this.open(group, topic)
+    if (filters.named(distinctText(filter)) !== undefined) return
+    filters.requireRoom()
+    await this.#record.lease(group, topic, filters)
+  }
+
+  /** Ends the filter with this `filterId` at once. False if it is not running. Throws NOT_LEADER and BAD_REQUEST. */
+  async end(group: GroupView, topic: string, id: string): Promise<boolean> {
+    if (!this.#options.log.leading) throw notLeader()
+    const filters = this.open(group, topic)
+    const running = filters.all.find(({ filter }) => filterId(filter) === id)
+    if (running === undefined) return false
+    if (running.callCount > 0)
+      throw new BrokerError('BAD_REQUEST', `a consumer is receiving with filter ${id}; stop it first`)
+    await this.#record.end(group, topic, distinctText(running.filter))
+    running.usedMono = -Infinity
+    await this.#settle(group, topic, filters)
+    return true
+  }
+
+  /** Takes another broker group's report, and returns the filters that run here. Throws NOT_LEADER. */
+  async exchange(report: FilterReport): Promise<ReportedFilter[]> {
+    const { log, clock } = this.#options
+    if (!log.leading) throw notLeader()
+    const filters = await this.#learn(report)
+    return filters === undefined ? [] : reportOf(filters, clock.mono())
   }
 
   /** Ends the held pulls of the group, so that their clients pull again. */
@@ -199,93 +171,75 @@ export class GroupFilters extends LeaderJob {
     group: GroupView,
     topic: string,
     filters: RunningFilters,
-    { text }: MessageFilter,
+    filter: MessageFilter,
   ): Promise<void> {
-    const isNew =
-      filters.areSeveral || !isSameFilterText(text, recordedFilter(this.#options.view, group, topic))
+    const isNew = filters.areSeveral || !isNamedBy(filter, recordedFilter(this.#options.view, group, topic))
+    // Consumers may have stopped at a message for the filter's stand-in.
+    if (filter.text.language === 'opaque') this.#wake(topic, filters)
     await Promise.all([this.#settle(group, topic, filters), isNew && this.#tellPeers(group, topic, filters)])
   }
 
-  async #tellPeers(group: GroupView, topic: string, running: RunningFilters): Promise<void> {
-    const filters = receiverFilters(running, this.#lifetime(group, topic, running))
-    if (filters.length === 0) return
-    awaitReports(running, this.#options.clock.mono())
-    await exchangeWithPeers(this.#options, { group: group.name, topic, filters }, (report) =>
-      this.#learn(report),
-    )
+  #tellPeers(group: GroupView, topic: string, running: RunningFilters): Promise<void> {
+    const filters = reportOf(running, this.#options.clock.mono())
+    return exchangeWithPeers(this.#options, { group: group.name, topic, filters }, (one) => this.#learn(one))
   }
 
-  async #learn({ brokerGroup, topic, ...report }: FilterReport): Promise<void> {
+  async #learn({ topic, ...report }: FilterReport): Promise<RunningFilters | undefined> {
     const { view, log, clock } = this.#options
-    const [group, reported] = [view.group(report.group), report.filters.map(parseRecorded)]
-    if (group === undefined || view.topic(topic) === undefined || !log.leading) return
-    const filters =
-      reported[0] === undefined
-        ? this.#byGroup.get(group.id)?.get(topic)
-        : this.open(group, topic, reported[0])
-    if (filters === undefined) return
-    mirror(filters, brokerGroup, reported, clock.mono())
+    const group = view.group(report.group)
+    if (group === undefined || view.topic(topic) === undefined || !log.leading) return undefined
+    const filters = this.open(group, topic)
+    for (const { silentMs: silence = 0, ...text } of report.filters) {
+      const usedMono = clock.mono() - silence
+      // A report ages on its way. Two broker groups must not keep a filter running by returning it to each other.
+      const isNews = usedMono > (filters.named(text)?.usedMono ?? -Infinity) + ROUND_EVERY_MS
+      if (isNews && !this.#record.isEndedWithin(group, topic, text, silence)) filters.adopt(text, usedMono)
+    }
     await this.#settle(group, topic, filters)
-  }
-
-  #forget(): void {
-    this.#byGroup.clear()
-    this.#heard = new WeakMap()
+    return filters
   }
 
   async #round(): Promise<void> {
     const { view, scheduler } = this.#options
-    for (const id of this.#byGroup.keys()) {
+    this.#hasLeases = false
+    for (const [id, byTopic] of this.#byGroup) {
       if (scheduler.mustWait(SCAN)) await scheduler.wait(SCAN)
       const group = view.groupById(id)
-      if (group === undefined) this.#byGroup.delete(id)
-      else {
-        await this.#settleGroup(group)
-        // A broker group that hangs must not delay the round.
-        for (const [topic, filters] of this.#byGroup.get(id) ?? [])
-          if (filters.areSeveral) this.#tellPeers(group, topic, filters).catch(rethrowInvariant)
+      if (group !== undefined) {
+        await Promise.all([...byTopic].map(([topic, filters]) => this.#settle(group, topic, filters)))
+        for (const [topic, filters] of byTopic) {
+          if (filters.all.length === 0) byTopic.delete(topic)
+          // A broker group that hangs must not delay the round.
+          else if (filters.areSeveral) this.#tellPeers(group, topic, filters).catch(rethrowInvariant)
+        }
       }
+      if ((group === undefined || byTopic.size === 0) && this.#byGroup.get(id) === byTopic)
+        this.#byGroup.delete(id)
     }
   }
 
-  async #settleGroup(group: GroupView): Promise<void> {
-    const ofGroup = [...(this.#byGroup.get(group.id) ?? [])]
-    await Promise.all(ofGroup.map(([topic, filters]) => this.#settle(group, topic, filters)))
-  }
-
-  /** Ends the filters whose consumers are gone, and records the others for the next leader. */
+  /** Ends the filters whose lifetime is over, and records the others for the next leader. */
   async #settle(group: GroupView, topicName: string, filters: RunningFilters): Promise<void> {
-    const { view } = this.#options
-    const lifetime = this.#lifetime(group, topicName, filters)
-    filters.endUses((use) => lifetime.isRunning(use))
-    const unused = filters.all.filter((running) => running.uses.size === 0)
-    if (unused.length > 0) {
+    const { view, uses, clock } = this.#options
+    const isOver = (running: RunningFilter): boolean => silentMs(running, clock.mono()) >= FILTER_LIFETIME_MS
+    const over = filters.all.filter(isOver)
+    if (over.length > 0) {
       const topic = view.topic(topicName)
-      const survivor = filters.all.find(
-        ({ filter, uses }) => uses.size > 0 && filter !== UNKNOWN_FILTERS,
-      )?.filter
+      const survivor = filters.all.find((one) => !over.includes(one) && !isStandIn(one.filter))?.filter
       // Retention takes a message that the subscription's filter matches as consumed, so that filter must outlast its record.
-      const noted = topic && survivor && this.#options.uses.note(group, topic, survivor.text)
+      const noted = topic && survivor && uses.note(group, topic, survivor.text)
       if (noted !== undefined) await noted
-      filters.removeUnused(unused)
+      filters.remove((running) => over.includes(running) && isOver(running))
       this.#wake(topicName, filters)
     }
-    const ofGroup = this.#byGroup.get(group.id)
-    if (ofGroup?.get(topicName) !== filters) return
-    if (filters.all.length === 0) ofGroup.delete(topicName)
-    if (ofGroup.size === 0) this.#byGroup.delete(group.id)
-    if (!(this.isLossy(group) && group.classic?.hasClusteringMembers === true))
-      await recordFilters(this.#options, group, topicName, filters)
+    if (this.of(group.id)?.get(topicName) !== filters || !this.#record.needsLeases(group, topicName, filters))
+      return
+    this.#keepRounds()
+    await this.#record.lease(group, topicName, filters)
   }
 
-  #lifetime(group: GroupView, topic: string, filters: RunningFilters): FilterLifetime {
-    return new FilterLifetime(this.#options, group, topic, filters, this.#hasUnheardMembers(group))
-  }
-
-  #hasUnheardMembers(group: GroupView): boolean {
-    const heard = this.#heard.get(group)
-    return (group.classic?.members ?? []).some(
-      ({ clientId, isBroadcasting }) => !isBroadcasting && heard?.has(clientId) !== true,
-    )
+  #keepRounds(): void {
+    this.#hasLeases = true
+    this.schedule()
   }
 }

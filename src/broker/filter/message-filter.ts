@@ -5,7 +5,13 @@
  * tag filter needs only the pointer's tag hash for that, but an SQL filter must read each message. A Bloom filter
  * beside each pointer would save those reads, but would add work to every send.
  */
-import { type FilterText, isSameFilterText } from '../machine/subscription/subscription-commands.ts'
+import { utf8 } from '../../base/bytes.ts'
+import { crc32 } from '../../base/crc32.ts'
+import {
+  type FilterText,
+  isSameFilterText,
+  NO_FILTER,
+} from '../machine/subscription/subscription-commands.ts'
 import type { ParsedMessage } from './parsed-message.ts'
 
 /** Decides whether a message matches. The front end's `filterOf` builds it from an expression. */
@@ -30,4 +36,31 @@ export interface MessageFilter {
 
 export function isSameFilter(one: MessageFilter, other: MessageFilter): boolean {
   return one === other || (isSameFilterText(one.text, other.text) && one.source === other.source)
+}
+
+/** The filter's text, with a checksum of the whole expression if the text has only its beginning. */
+export function distinctText({ text, source }: MessageFilter): FilterText {
+  if (text.language !== 'opaque' || source === undefined) return text
+  return { language: 'opaque', expression: text.expression + checksumOf(source) }
+}
+
+/** Whether a text from the log or from another broker group stands for this filter. */
+export function isNamedBy(filter: MessageFilter, text: FilterText): boolean {
+  if (text.language !== 'opaque') return isSameFilterText(filter.text, text)
+  return filter.text.language === 'opaque' && distinctText(filter).expression.startsWith(text.expression)
+}
+
+/** Whether the filter matches every message, in the place of one whose expression is not known in full. */
+export function isStandIn({ text, source }: MessageFilter): boolean {
+  return source === undefined && !isSameFilterText(text, NO_FILTER)
+}
+
+/** The name by which an operator ends the filter. It is the same in every broker group. */
+export function filterId(filter: MessageFilter): string {
+  const { language, expression } = distinctText(filter)
+  return checksumOf(`${language} ${expression}`)
+}
+
+function checksumOf(text: string): string {
+  return crc32(utf8(text)).toString(16).padStart(8, '0')
 }

@@ -3,8 +3,9 @@ import { BrokerError } from '../../base/errors.ts'
 import type { MessageFilter } from './message-filter.ts'
 import { sqlFilterOf } from './sql/sql-filter.ts'
 import { SqlFault } from './sql/tree.ts'
-import { parseTagFilter } from './tag-filter.ts'
+import { ALL_MESSAGES, parseTagFilter } from './tag-filter.ts'
 import type { ClassicSubscription } from '../machine/classic/classic-commands.ts'
+import type { FilterText } from '../machine/subscription/subscription-commands.ts'
 
 const TAGS_CHARACTERS_MAX = 65_536
 
@@ -22,8 +23,18 @@ export function parseSubscription({
   expression,
 }: ClassicSubscription): MessageFilter | undefined {
   if (expressionType !== 'TAG' && expressionType !== 'SQL92') return undefined
+  return legalFilter({ language: expressionType === 'TAG' ? 'tag' : 'sql', expression })
+}
+
+/** An expression that this version cannot evaluate gets a stand-in, which matches every message. */
+export function parseRecorded(text: FilterText): MessageFilter {
+  return legalFilter(text) ?? { ...ALL_MESSAGES, text }
+}
+
+/** `undefined` for an illegal or opaque expression. */
+export function legalFilter({ language, expression }: FilterText): MessageFilter | undefined {
   try {
-    return parseFilter(expressionType === 'TAG' ? 'tag' : 'sql', expression)
+    return language === 'opaque' ? undefined : parseFilter(language, expression)
   } catch (error) {
     if (error instanceof BrokerError) return undefined
     throw error

@@ -1,37 +1,24 @@
-/** The filters with which the running consumers of one group read one topic. The leader keeps them in memory. Pure. */
-import { assert } from '../../base/assert.ts'
+/**
+ * The filters with which one consumer group reads one topic. The leader keeps them in memory. Pure.
+ *
+ * A filter runs from its first use until `FILTER_LIFETIME_MS` after its last, whichever client or protocol uses it. Times are
+ * monotonic.
+ */
 import type { QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { RUNNING_FILTERS_MAX } from '../../base/limits.ts'
+import { FILTER_LIFETIME_MS, RUNNING_FILTERS_MAX } from '../../base/limits.ts'
 import type { QueueNumber } from '../machine/commands.ts'
-import { isSameFilter, type MessageFilter } from './message-filter.ts'
-
-/**
- * - `session`: a RocketMQ gRPC client.
- * - `worker`: a receiver without a session. Workers can share a client id, so one id can have several filters.
- * - `member`: a member of a classic group.
- * - `peer`: stands for the receivers in another broker group (`peer-filters.ts`).
- * - `inherited`: stands for the consumers of the previous leader that this leader has not heard yet.
- */
-export type ConsumerKind = 'session' | 'worker' | 'member' | 'peer' | 'inherited'
-
-/** One client's use of one filter. Times are monotonic. */
-export interface FilterUse {
-  readonly kind: ConsumerKind
-  readonly clientId: string
-  /** The calls in progress. Rule: a use with a call does not end. */
-  callCount: number
-  calledMono: number
-  /** The last call, or the last time that the consumer was found busy. */
-  activeMono: number
-  /** The client has terminated, or has changed its filter. */
-  isWithdrawn: boolean
-}
+import type { FilterText } from '../machine/subscription/subscription-commands.ts'
+import { isNamedBy, isSameFilter, isStandIn, type MessageFilter } from './message-filter.ts'
+import { parseRecorded } from './parse-filter.ts'
 
 export interface RunningFilter {
   readonly filter: MessageFilter
-  /** By client id. */
-  readonly uses: Map<string, FilterUse>
+  /** The receives in progress. Rule: a filter with a receive does not end. */
+  callCount: number
+  usedMono: number
+  /** The last client that has used the filter, for operators. It can be empty. */
+  clientId: string
 }
 
 /** A message at which a consumer has stopped, because only another consumer's filter matches it. */
@@ -39,9 +26,6 @@ export interface FilterWait {
   readonly offset: QueueOffset
   readonly wantedBy: MessageFilter
 }
-
-/** No client id contains a NUL character. The id of a peer begins with it too. */
-export const INHERITED_CLIENT_ID = '\0'
 
 export class RunningFilters {
   /** Rule: the filters are distinct, and at most `RUNNING_FILTERS_MAX`. */
@@ -52,10 +36,6 @@ export class RunningFilters {
 
   get areSeveral(): boolean {
     return this.all.length > 1
-  }
-
-  get isFull(): boolean {
-    return this.all.length >= RUNNING_FILTERS_MAX
   }
 
   find(filter: MessageFilter): RunningFilter | undefined {
@@ -69,54 +49,35 @@ export class RunningFilters {
     return false
   }
 
-  /** The filter with which the client has called last. */
-  filterOf(clientId: string): RunningFilter | undefined {
-    let latest: RunningFilter | undefined
-    let latestMono = -Infinity
-    for (const running of this.all) {
-      const use = running.uses.get(clientId)
-      if (use === undefined || use.isWithdrawn || use.calledMono < latestMono) continue
-      latest = running
-      latestMono = use.calledMono
-    }
-    return latest
+  /** Throws LIMIT_REACHED unless one more filter fits. */
+  requireRoom(): void {
+    if (this.all.length < RUNNING_FILTERS_MAX) return
+    const text = `a consumer group can use at most ${RUNNING_FILTERS_MAX} different filters for a topic within ${FILTER_LIFETIME_MS / 60_000} minutes`
+    throw new BrokerError('LIMIT_REACHED', text)
   }
 
-  /** Starts or resumes a use. Any client but a worker or a peer gives up its other filters. Throws LIMIT_REACHED. */
-  add(filter: MessageFilter, kind: ConsumerKind, clientId: string, mono: number): FilterUse {
-    const running = this.find(filter) ?? this.#addFilter(filter)
-    if (kind !== 'worker' && kind !== 'peer') this.withdraw(clientId)
-    const use = running.uses.get(clientId) ?? {
-      kind,
-      clientId,
-      callCount: 0,
-      calledMono: mono,
-      activeMono: mono,
-      isWithdrawn: false,
-    }
-    use.isWithdrawn = false
-    use.calledMono = use.activeMono = mono
-    running.uses.set(clientId, use)
-    return use
+  /** Starts a filter that is not running, in the place of its stand-ins. Throws LIMIT_REACHED. */
+  add(filter: MessageFilter, usedMono: number): RunningFilter {
+    this.remove((one) => isStandIn(one.filter) && isNamedBy(filter, one.filter.text))
+    this.requireRoom()
+    const running = { filter, callCount: 0, usedMono, clientId: '' }
+    this.all = [...this.all, running]
+    return running
   }
 
-  /** Whether the client had a use. */
-  withdraw(clientId: string): boolean {
-    const uses = this.all.flatMap((running) => running.uses.get(clientId) ?? [])
-    for (const use of uses) use.isWithdrawn = true
-    return uses.length > 0
+  /** Takes over a use from an earlier leader or another broker group. A filter beyond the limit is left out. */
+  adopt(text: FilterText, usedMono: number): void {
+    const known = this.named(text)
+    if (known !== undefined) known.usedMono = Math.max(known.usedMono, usedMono)
+    else if (this.all.length < RUNNING_FILTERS_MAX) this.add(parseRecorded(text), usedMono)
   }
 
-  /** Removes the uses that have ended. Their filters stay until `removeUnused`. */
-  endUses(isRunning: (use: FilterUse) => boolean): void {
-    for (const { uses } of this.all)
-      for (const use of uses.values())
-        if (use.callCount === 0 && (use.isWithdrawn || !isRunning(use))) uses.delete(use.clientId)
+  named(text: FilterText): RunningFilter | undefined {
+    return this.all.find(({ filter }) => isNamedBy(filter, text))
   }
 
-  /** Removes those of the filters that still have no use. */
-  removeUnused(candidates: readonly RunningFilter[]): void {
-    this.all = this.all.filter((running) => running.uses.size > 0 || !candidates.includes(running))
+  remove(isRemoved: (running: RunningFilter) => boolean): void {
+    this.all = this.all.filter((running) => !isRemoved(running))
     for (const [queue, { wantedBy }] of this.waits)
       if (!this.areSeveral || this.find(wantedBy) === undefined) this.waits.delete(queue)
   }
@@ -137,15 +98,9 @@ export class RunningFilters {
   mayMatch(tagHash: number): boolean {
     return this.all.some(({ filter }) => filter.mayMatch(tagHash))
   }
+}
 
-  #addFilter(filter: MessageFilter): RunningFilter {
-    if (this.isFull) {
-      const text = `the running consumers of a group can have at most ${RUNNING_FILTERS_MAX} different filters for a topic`
-      throw new BrokerError('LIMIT_REACHED', text)
-    }
-    const running = { filter, uses: new Map<string, FilterUse>() }
-    this.all = [...this.all, running]
-    assert(this.find(filter) === running, 'the running filters are distinct')
-    return running
-  }
+/** The time since the filter's last use. */
+export function silentMs({ callCount, usedMono }: RunningFilter, mono: number): number {
+  return callCount > 0 ? 0 : Math.max(0, mono - usedMono)
 }

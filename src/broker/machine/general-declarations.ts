@@ -23,6 +23,7 @@ import {
   LEASES_LEVEL,
   MESSAGE_GROUP_ORDER_LEVEL,
   NAME_VALUES_LEVEL,
+  LOSSLESS_FILTERS_LEVEL,
   LOSSY_FILTERS_LEVEL,
   NEWEST_LEVEL,
   SETTINGS_LEVEL,
@@ -33,7 +34,7 @@ import { setNameValue } from './names/set-name-value.ts'
 import { changeSettings } from './settings/change-settings.ts'
 import { SETTING_CHANGE } from './settings/settings-codec.ts'
 import { deriveSubscriptions, identifySubscriptions } from './subscription/legacy-upgrade.ts'
-import { keepLossyFilters } from './classic/legacy-upgrade.ts'
+import { clearLossyFilters, keepLossyFilters } from './classic/legacy-upgrade.ts'
 
 export const GENERAL_COMMANDS = {
   activate: {
@@ -52,6 +53,7 @@ export const GENERAL_COMMANDS = {
       state.raiseLevel(command.level)
       if (lacksOrder && state.level >= MESSAGE_GROUP_ORDER_LEVEL) keepUnordered(state)
       if (lacksLossyFilters && state.level >= LOSSY_FILTERS_LEVEL) keepLossyFilters(state)
+      if (state.level >= LOSSLESS_FILTERS_LEVEL) clearLossyFilters(state)
       if (lacksSubscriptions && state.level >= SUBSCRIPTIONS_LEVEL) deriveSubscriptions(state)
       if (lacksCreations && state.level >= CREATIONS_LEVEL) identifySubscriptions(state)
       state.mayDangle = true

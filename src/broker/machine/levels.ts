@@ -267,6 +267,8 @@ export const HELD_FOR_NEXT_READER_LEVEL = 18
 /** A consumer group has the attribute `lossyFilters`, which the classic groups of lower levels get at the activation. */
 export const LOSSY_FILTERS_LEVEL = 18
 
+/** The activation clears the attribute `lossyFilters`. */
+export const LOSSLESS_FILTERS_LEVEL = 19
 /** Every consumer group reads message groups in order, unless it has the attribute `unordered` (`fifo/message-groups.ts`). */
 export const MESSAGE_GROUP_ORDER_LEVEL = 19
 /** Every member takes `namespaces.isolate` from the log. Without isolation, a topic admits only its first namespace. */

@@ -55,7 +55,7 @@ export async function prepareReaders(
 /** The value of `OwedReader.settings`; `undefined` for a group that a client has created. */
 export function settingsOfGroup({ policy, start, automatic }: GroupView): string | undefined {
   if (automatic !== undefined) return undefined
-  // The upgrade sets `lossyFilters` and `unordered`, which does not make the group another one.
+  // Upgrades change `lossyFilters` and `unordered`, which does not make the group another one.
   return Buffer.concat(
     encodeCommand({ ...policy, lossyFilters: false, unordered: false, type: 'createGroup', name: '', start })
       .chunks,

@@ -74,7 +74,7 @@ export interface SubscriptionSource {
   /** Groups that have no subscription any more are left out. */
   copies(topic: string, groups: readonly string[]): Promise<readonly SubscriptionCopy[]>
   /** `GroupFilters.exchange`. */
-  exchangeFilters(report: FilterReport): Promise<readonly FilterText[]>
+  exchangeFilters(report: FilterReport): Promise<FilterReport['filters']>
 }
 
 type Options = Pick<BrokerContext, 'view' | 'log' | 'reader' | 'now'>

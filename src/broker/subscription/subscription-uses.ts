@@ -58,7 +58,7 @@ type Options = Pick<BrokerContext, 'view' | 'log' | 'now'>
 export class SubscriptionUses {
   readonly #options: Options
   #reads = new WeakMap<SubscriptionView, Reads>()
-  readonly #notedAt = new WeakMap<SubscriptionView, Millis>()
+  #notedAt = new WeakMap<SubscriptionView, Millis>()
   #runs = new WeakMap<QueueView, WeakMap<GroupView, PullRun>>()
 
   constructor(options: Options) {
@@ -160,6 +160,7 @@ export class SubscriptionUses {
   /** Called when the leadership ends. */
   clear(): void {
     this.#reads = new WeakMap()
+    this.#notedAt = new WeakMap()
     this.#runs = new WeakMap()
   }
 

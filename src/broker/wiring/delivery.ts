@@ -31,10 +31,7 @@ export function wireDelivery(parts: Foundation): Delivery {
   const timeWithLeader = (): number => time.timeWithLeader()
   const exchangeFilters: PeerFiltersOptions['exchangeFilters'] = (brokerGroup, report) =>
     parts.options.host.subscriptionsAt?.(brokerGroup).exchangeFilters(report)
-  const filters = jobs.add(
-    'leader',
-    new GroupFilters({ ...context, liveness, uses, timeWithLeader, exchangeFilters }),
-  )
+  const filters = jobs.add('leader', new GroupFilters({ ...context, uses, timeWithLeader, exchangeFilters }))
   const limits = new DeliveryLimits(context)
   const receivers = new Receivers({
     ...context,

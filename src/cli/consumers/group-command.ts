@@ -26,6 +26,7 @@ import { SERVED_LEVEL } from '../../broker/machine/levels.ts'
 import { countText } from '../../ops/format.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import { addGroupRelease } from './group-release.ts'
+import { addGroupEndFilter } from './group-end-filter.ts'
 import { addGroupSkip } from './group-skip.ts'
 import { addGroupWhy } from './group-why.ts'
 import { addGroupReset } from './group-reset.ts'
@@ -90,6 +91,7 @@ export function addGroupCommand(program: Command): void {
   addGroupWhy(group)
   addGroupRelease(group)
   addGroupSkip(group)
+  addGroupEndFilter(group)
   addGroupReset(group)
   withCommonOptions(group.command('delete <NAME>'))
     .description('delete a consumer group and its offsets')

@@ -8,6 +8,8 @@ import type {
   DeleteGroupRequest,
   DeleteGroupResponse,
   DescribeGroupRequest,
+  EndFilterRequest,
+  EndFilterResponse,
   GroupDescription,
   GroupInspection,
   GroupSummary,
@@ -260,6 +262,17 @@ export async function skipMessage(
 ): Promise<SkipMessageResponse> {
   const holder = await onlyHolder(cluster, request.topic, request)
   return cluster.on(holder).admin('SkipMessage', { ...request, brokerGroups: [] })
+}
+
+export async function endFilter(
+  cluster: GroupClients,
+  request: EndFilterRequest,
+): Promise<EndFilterResponse> {
+  const end = (group: string): Promise<EndFilterResponse> => cluster.on(group).admin('EndFilter', request)
+  const { parts } = completed(
+    await gather(selectGroups(cluster, []), end, ['TOPIC_NOT_FOUND', 'GROUP_NOT_FOUND']),
+  )
+  return { ended: parts.some(({ value }) => value.ended) }
 }
 
 /** Resets offsets in every broker group that has the topic. A request with a queue id or an offset must resolve to one group. */

@@ -118,8 +118,8 @@ export class LeaderSteps implements GroupSteps {
         name,
         fifo,
         digest: createHash('sha256')
-          // Broker groups are upgraded one at a time, and the upgrade sets `lossyFilters` and `unordered`.
-          .update(JSON.stringify(policyUpdateOf({ ...policy, lossyFilters: false, unordered: false })))
+          // Broker groups are upgraded one at a time, and the upgrade sets `unordered`.
+          .update(JSON.stringify(policyUpdateOf({ ...policy, unordered: false })))
           .digest('base64url'),
       })),
       users: view.users.list().map((user) => ({

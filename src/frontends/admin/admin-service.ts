@@ -313,6 +313,19 @@ export function adminService(core: Core): AdminService<AdminCalls> {
         bytesMax: FIELDS_TO_FIELDS,
         runOnLeader: async (request) => ({ skipped: await skipMessage(broker, request) }),
       },
+      EndFilter: {
+        ...CATALOG,
+        requires: ({ group, topic }) => [onGroup(group, 'Update'), readsTopic(topic)],
+        audit: ({ group, topic }) => `Group:${group} on Topic:${topic}`,
+        merge: consumers.endFilter,
+        target: 'leader',
+        call: 'endFilter',
+        bytesMax: FIELDS_TO_FIELDS,
+        runOnLeader: async ({ group, topic, filterId }) => {
+          const [{ name }, reader] = [await broker.names.topic(topic), await broker.names.group(group)]
+          return { ended: await broker.filters.end(reader, name, filterId) }
+        },
+      },
       ResetOffsets: {
         ...CATALOG,
         requires: ({ group, topic }) => [onGroup(group, 'Update'), readsTopic(topic)],

@@ -12,7 +12,7 @@ import type { MachineView } from '../../broker/api/state.ts'
 import type { EndRequest, ReceiptChange } from '../../core/worker-table.ts'
 import { MESSAGING_PATH, AccessError } from '../../messaging/access.ts'
 import type { Client, Names } from '../../messaging/caller.ts'
-import { CONTACT } from '../../messaging/clients/client-life.ts'
+import { CONTACT, FILTERED_CONTACT } from '../../messaging/clients/client-life.ts'
 import { PULL } from '../../messaging/consume/pull.ts'
 import { handlesOf } from '../../messaging/consume/receive-request.ts'
 import { RECEIVE, RECEIVE_FOR_HANDLERS } from '../../messaging/consume/receive.ts'
@@ -96,9 +96,11 @@ export class Proxy {
       announced: (caller, subscription, context) => {
         const client = clientOfSession(caller)
         if (!client.hasSession) this.streamless.announced(context, client, subscription)
-        messaging.notify(CONTACT, client, contactOf(subscription), {
-          bytes: subscriptions.encode(subscription).byteLength,
-        })
+        const contact = contactOf(subscription)
+        const options = { bytes: subscriptions.encode(subscription).byteLength }
+        const hasFilter = contact.filters.some(({ expression }) => expression !== '' && expression !== '*')
+        if (hasFilter) messaging.notify(FILTERED_CONTACT, client, contact, options)
+        else messaging.notify(CONTACT, client, contact, options)
       },
     })
     this.methods = [

@@ -1,5 +1,5 @@
 /** Derives the causes of a consumer group's backlog from the facts of the leaders and the list of its clients. Pure. */
-import { DELIVERY_RATE_MAX } from '../../base/limits.ts'
+import { DELIVERY_RATE_MAX, FILTER_LIFETIME_MS } from '../../base/limits.ts'
 import { countText } from '../../base/text/count-text.ts'
 import { displayName } from '../../base/text/display-names.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../../broker/api/catalog.ts'
@@ -190,8 +190,8 @@ function* sideEffects({ group, clients, delayedRetries, latestRetries }: GroupFa
     yield finding(
       'filter',
       {
-        en: `The ${warning}. A message waits for a consumer whose filter matches it, except in a lite topic and in a classic group with lossy filters, where it is lost.`,
-        zh: '消费者的订阅不一致。消息会等待过滤条件与之匹配的消费者；但在轻量主题和设置了 lossy filters 的经典消费组中，消息会丢失。',
+        en: `The ${warning}. A message waits for a consumer whose filter matches it, except in a lite topic, where it is lost.`,
+        zh: '消费者的订阅不一致。消息会等待过滤条件与之匹配的消费者；但在轻量主题中，消息会丢失。',
       },
       listClients(group),
     )
@@ -276,11 +276,14 @@ function filterWait({ group }: GroupFacts, queue: LaggingQueue): Finding {
   const { offset = 0, filters = [] } = queue.filterWait ?? {}
   const place = `${queueText(queue)}@${offset}`
   const text = {
-    en: `Message ${place} holds up its queue, because the consumers have different filters: ${filtersText(filters)}. Finish the release, or give each filter its own group.`,
-    zh: `消息 ${place} 阻塞了所在队列，因为消费者的过滤条件不同：${filtersText(filters, 'zh')}。请完成发布，或为每个过滤条件使用单独的消费组。`,
+    en: `Message ${place} holds up its queue, because the consumers have different filters: ${filtersText(filters)}. Finish the release, or give each filter its own group. A filter ends ${FILTER_LIFETIME_MS / 60_000} minutes after its last use. If you end it earlier, the messages that only it matches are skipped.`,
+    zh: `消息 ${place} 阻塞了所在队列，因为消费者的过滤条件不同：${filtersText(filters, 'zh')}。请完成发布，或为每个过滤条件使用单独的消费组。过滤条件在最后一次使用 ${FILTER_LIFETIME_MS / 60_000} 分钟后失效。若提前结束它，只有它匹配的消息会被跳过。`,
   }
+  // A leader of version 1.2.0 gives no id.
+  const id = filters.find(({ isAwaited }) => isAwaited)?.id ?? ''
+  const remedies = id === '' ? [] : [['group', 'end-filter', group, '--topic', topic, '--filter', id]]
   return {
-    ...finding('filter', text, listClients(group)),
+    ...finding('filter', text, listClients(group), ...remedies),
     message: { topic, brokerGroup, queueId, offset, attempts: 0, holder: '' },
   }
 }

@@ -4,6 +4,7 @@ import { choice } from '../../base/encoding/layout.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { isReadable, wouldCreateGroup } from '../../broker/api/catalog.ts'
 import type { Readiness } from '../../broker/api/delivery.ts'
+import { legalFilter } from '../../broker/api/messages.ts'
 import type { Admission } from '../../routing/admission.ts'
 import type { Deadline } from '../../routing/deadline.ts'
 import type { ClusterConsumers } from '../groups/cluster-consumers.ts'
@@ -11,7 +12,7 @@ import { readableGroups } from '../groups/fan-in.ts'
 import type { LeaderContext } from '../leader-context.ts'
 import type { LeaderCall, LeaderOperation } from '../leader-operation.ts'
 import { callOf, type OperationCall } from '../path/operation-call.ts'
-import { consumesFrom, createsGroup, type GroupOfTopic } from '../rules.ts'
+import { consumesFrom, createsGroup } from '../rules.ts'
 import {
   brokerReceiveOf,
   checkReceive,
@@ -87,11 +88,13 @@ export async function clusterReceive<Reply>(
  * one keeps messages only for the readers that it knows. The probe has little time, so it does not wait for the contact.
  * After a failure, a claim reports the error or the next probe repeats the contact.
  */
-function becomeReader({ view, operations }: LeaderContext, names: GroupOfTopic, call: LeaderCall): void {
+function becomeReader({ view, operations }: LeaderContext, names: MessageReceive, call: LeaderCall): void {
   const [group, topic] = [view.group(names.group), view.topic(names.topic)]
   if (topic === undefined || !isReadable(topic) || wouldCreateGroup(view, call, names.group)) return
   // Only a receive takes a group over from classic consumers.
   if (group?.topics.includes(topic.id) === true || group?.classic?.isClassic === true) return
   const { clientId, hasSession } = call.client
-  operations.contact(names.group, [names.topic], clientId, !hasSession).catch(rethrowInvariant)
+  operations
+    .contact(names.group, [names.topic], clientId, !hasSession, [legalFilter(names.filter)])
+    .catch(rethrowInvariant)
 }

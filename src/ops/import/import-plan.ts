@@ -190,7 +190,7 @@ function planGroup(
   const create: ImportCall = { name: 'CreateGroup', request: { name, ...policy, ...kept, ...binding } }
   const update: ImportCall = { name: 'UpdateGroup', request: { name, ...groupUpdateOf(policy), ...binding } }
   if (existing === undefined) return { action: 'create', detail, notes, calls: [create] }
-  const current = policyUpdateOf(groupPolicy({ ...existing, lossyFilters: false }))
+  const current = policyUpdateOf(groupPolicy(existing))
   const isBound = binding === undefined || existing.liteBindTopic === liteBindTopic
   const isEqual = isBound && isDeepStrictEqual(current, { ...policy, ...kept })
   // An import creates groups with the default start only, so no other one can be left over from an interrupted run.

@@ -63,6 +63,8 @@ export type AdminCalls = {
   readonly ReleaseMessage: { readonly request: ReleaseMessageRequest; readonly response: ReleaseMessageResponse }
   /** Ends one delivered message for a group, or moves it to the group's dead letters. A repeat changes nothing. */
   readonly SkipMessage: { readonly request: SkipMessageRequest; readonly response: SkipMessageResponse }
+  /** Ends a filter of a group before its lifetime is over. The group then skips the messages that only this filter matches. */
+  readonly EndFilter: { readonly request: EndFilterRequest; readonly response: EndFilterResponse }
   /** Gives the oldest dead letters of a group back to it. */
   readonly RedriveDeadLetters: { readonly request: RedriveDeadLettersRequest; readonly response: RedriveDeadLettersResponse }
   /** Gives only the named dead letters back. A repeat moves none twice. */
@@ -864,8 +866,6 @@ export interface CreateGroupRequest {
   readonly consumeFromMinDisabled?: boolean
   readonly consumeTimeoutMinute?: number
   readonly whichBrokerWhenConsumeSlowly?: number
-  /** A classic consumer skips the messages that only another consumer's filter matches. */
-  readonly lossyFilters?: boolean
   /** The limits of deliveries per second and of messages in flight, in each broker group; 0: none. */
   readonly deliveryRateMax?: number
   readonly inFlightMax?: number
@@ -912,7 +912,6 @@ export interface UpdateGroupRequest {
   readonly consumeFromMinDisabled?: boolean
   readonly consumeTimeoutMinute?: number
   readonly whichBrokerWhenConsumeSlowly?: number
-  readonly lossyFilters?: boolean
   readonly deliveryRateMax?: number
   readonly inFlightMax?: number
   readonly liteWildcard?: boolean
@@ -972,7 +971,6 @@ export interface GroupSummary {
   readonly consumeFromMinDisabled?: boolean
   readonly consumeTimeoutMinute?: number
   readonly whichBrokerWhenConsumeSlowly?: number
-  readonly lossyFilters?: boolean
   readonly deliveryRateMax?: number
   readonly inFlightMax?: number
   readonly liteWildcard?: boolean
@@ -1151,17 +1149,31 @@ export interface LaggingQueue {
 /** A message at which consumers have stopped, because only the filter of other consumers matches it. */
 export interface FilterWait {
   readonly offset: number
-  /** The filters of the group's running consumers. */
+  /** The group's running filters. */
   readonly filters: readonly ConsumerFilter[]
 }
 
 export interface ConsumerFilter {
-  /** Empty for the unknown filters of consumers that have not reached a new leader yet. */
+  /** Its first 200 characters. Version 1.2.0 leaves it empty for the filters from before a leader change. */
   readonly expression: string
-  /** Some of its clients. Classic pops name none. */
+  /** The last client that has used it, if known. */
   readonly clientIds: readonly string[]
   /** The message waits for this filter. */
   readonly isAwaited: boolean
+  /** For EndFilter. */
+  readonly id: string
+}
+
+export interface EndFilterRequest {
+  readonly group: string
+  readonly topic: string
+  /** A ConsumerFilter's id. */
+  readonly filterId: string
+}
+
+export interface EndFilterResponse {
+  /** False if the filter was not running. */
+  readonly ended: boolean
 }
 
 export interface ReleaseMessageRequest {

@@ -244,6 +244,7 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
         { group: 'g', topic: 't', offset: 1_000_000 },
         'BAD_REQUEST',
       ],
+      ['EndFilter', ['Update Group:g', 'Sub Topic:t'], { group: 'g', topic: 't', filterId: '0a1b2c3d' }],
       ['PreviewReset', ['Get Group:g', 'Get Topic:t'], { group: 'g', topic: 't', to: 'earliest' }],
       ['ResetOffsets', ['Update Group:g', 'Sub Topic:t'], { group: 'g', topic: 't', to: 'earliest' }],
       ['RedriveDeadLetters', ['Update Group:g', 'Sub Topic:t'], { group: 'g', to: 't' }, 'BAD_REQUEST'],

@@ -3,7 +3,7 @@ import { queueGroupName, subscriptionGroupName } from '../../../src/base/amqp/na
 import { queueCountsOf, TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
 import { THROTTLED } from '../../../src/broker/amqp/grant-planner.ts'
 import type { PullRequest } from '../../../src/broker/consume/offsets/offset-operations.ts'
-import { ALL_MESSAGES, TagFilter } from '../../../src/broker/filter/tag-filter.ts'
+import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import type { ReceivedMessage, SendRequest } from '../../../src/broker/leader-port.ts'
 import type { Request, Result, Source } from '../../../src/broker/machine/amqp/operations.ts'
 import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
@@ -24,11 +24,9 @@ import {
   takeOf,
 } from '../support/amqp-world.ts'
 import type { PROTOCOLS } from './reference.ts'
-import { memberOf } from '../support/filter-world.ts'
 
 export const TOPIC = 'orders'
 const GROUP = 'g'
-const NO_TAG = new TagFilter(['absent'])
 const DURABLE = { name: 's', isGlobal: true, isDurable: true }
 
 /** A refusal that a protocol reports as a result. */
@@ -49,8 +47,6 @@ export interface Client {
   unsubscribeLite?(): Promise<unknown>
   /** The next message, while the earlier ones stay unacknowledged. */
   next(): Promise<Delivery | undefined>
-  /** Whether a filter skips a message that another running consumer wants. Absent if that consumer cannot exist. */
-  skipsForOthers?(): Promise<boolean>
 }
 
 export const CLIENTS: Record<(typeof PROTOCOLS)[number], (world: AmqpWorld, id: string) => Client> = {
@@ -86,12 +82,6 @@ function grpcReceiver(sim: SimBroker, clientId: string): Client {
       ),
     next: async () =>
       claimed(sim, await sim.finish(sim.receive({ ...readOf(sim), clientId })), retryDelayMs()),
-    skipsForOthers: async () => {
-      await sim.finish(sim.receive({ ...readOf(sim), clientId: 'other' }))
-      await sim.finish(operations.send(messageOf(sim, 0)))
-      await sim.finish(sim.receive({ ...readOf(sim), clientId, filter: NO_TAG }))
-      return sim.admin.describeGroup(GROUP).summary.lag === 0
-    },
   }
 }
 
@@ -99,7 +89,6 @@ function grpcPuller(sim: SimBroker): Client {
   const offsets: number[] = []
   return {
     ...grpcReceiver(sim, 'puller'),
-    skipsForOthers: undefined,
     subscribe: async () => undefined,
     next: async () => {
       for (const queueId of sim.broker.machine.topic(TOPIC).queues.keys()) {
@@ -131,11 +120,6 @@ function classicPuller(sim: SimBroker): Client {
   }
   return {
     ...classicPopper(sim),
-    skipsForOthers: async () => {
-      await sendToOtherMember(sim)
-      const request = { ...readOf(sim), queueId: 0, offset: 0, filter: NO_TAG }
-      return (await sim.finish(classic.pull(request))).nextOffset === 1
-    },
     subscribe: async ({ isBroadcasting = false } = {}) => (isDetached = isBroadcasting),
     next: async () => {
       for (const topic of [TOPIC, `%RETRY%${GROUP}`].flatMap((name) => machine.topic(name) ?? [])) {
@@ -163,20 +147,7 @@ function classicPopper(sim: SimBroker): Client {
       await sim.finish(classic.setMode({ group: GROUP, topic: TOPIC, mode: 'POP', shareCount: 0 }))
       return claimed(sim, await sim.finish(classic.pop({ ...readOf(sim), ...pop })), 100)
     },
-    skipsForOthers: async () => {
-      await sim.finish(classic.setMode({ group: GROUP, topic: TOPIC, mode: 'POP', shareCount: 0 }))
-      await sendToOtherMember(sim)
-      await sim.finish(classic.pop({ ...readOf(sim), ...pop, filter: NO_TAG }))
-      return sim.admin.describeGroup(GROUP).summary.lag === 0
-    },
   }
-}
-
-async function sendToOtherMember(sim: SimBroker): Promise<void> {
-  const { classic } = sim.broker
-  const subscription = { topic: TOPIC, expressionType: 'TAG', expression: '*', version: 1 }
-  await sim.finish(classic.register(GROUP, memberOf('other'), [subscription]))
-  await sim.finish(classic.send({ ...messageOf(sim, 0), queueId: 0 }))
 }
 
 /** The device is offline from its subscription until its first `next`. */

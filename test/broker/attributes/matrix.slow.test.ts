@@ -223,11 +223,6 @@ const PROBES: Readonly<Record<string, Probe>> = {
     },
     effect: 2,
   },
-  lossyFilters: {
-    group: { lossyFilters: true },
-    observe: (scene) => scene.client.skipsForOthers?.() ?? exchange(scene),
-    effect: true,
-  },
   deliveryRateMax: {
     group: { deliveryRateMax: 1 },
     observe: async (scene) => {

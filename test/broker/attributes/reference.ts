@@ -21,7 +21,6 @@ export const PROTOCOLS = [
 const REASONS = {
   ownOffsets: 'The client chooses its queues and offsets, so it decides this itself.',
   classicOnly: 'The attribute exists only for classic consumers that pull.',
-  remoting: 'The attribute exists only for classic consumers.',
   noLite: 'An MQTT name that begins with a LITE topic is stored in the topic `MQTT`.',
   ownDelay: 'The client sets the delay of each retry, and its protocol cannot send it that of the group.',
   amqpOnly: 'Messages that this protocol sends have the default JMS priority.',
@@ -75,7 +74,6 @@ export const GROUP_ROWS = rowsOf(`
   consumeFromMinDisabled        toolsOnly    toolsOnly    toolsOnly   toolsOnly    noGroup  toolsOnly    toolsOnly    noGroup
   consumeTimeoutMinute          toolsOnly    toolsOnly    toolsOnly   toolsOnly    noGroup  toolsOnly    toolsOnly    noGroup
   whichBrokerWhenConsumeSlowly  toolsOnly    toolsOnly    toolsOnly   toolsOnly    noGroup  toolsOnly    toolsOnly    noGroup
-  lossyFilters                  remoting     remoting     applies     applies      noGroup  remoting     remoting     noGroup
   deliveryRateMax               applies      applies      applies     applies      noGroup  applies      applies      noGroup
   inFlightMax                   applies      ownOffsets   ownOffsets  applies      noGroup  applies      applies      noGroup
 `)

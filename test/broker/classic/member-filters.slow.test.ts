@@ -1,14 +1,15 @@
 import { expect, test } from 'vitest'
+import { filterId } from '../../../src/broker/filter/message-filter.ts'
 import { filterWarnings } from '../../../src/health/status/member/filter-waits.ts'
 import { diagnoseGroup } from '../../../src/health/diagnosis/diagnose-group.ts'
 import { inspectGroup } from '../../../src/health/diagnosis/inspect-group.ts'
-import { groupRequest, requestKey } from '../../support/simulated/sim-broker.ts'
+import { requestKey } from '../../support/simulated/sim-broker.ts'
 import { bodiesOf, filterOf, FilterWorld } from '../support/filter-world.ts'
 
 const WIDE = 'paid || refunded'
 
-async function rolling(options = {}): Promise<FilterWorld> {
-  const world = await FilterWorld.start(options)
+async function rolling(): Promise<FilterWorld> {
+  const world = await FilterWorld.start()
   await world.heartbeat('old', 'paid')
   await world.heartbeat('new', WIDE)
   await world.send('paid', 'junk', 'refunded', 'paid')
@@ -33,7 +34,7 @@ test('the member that remains is served with its own filter, although the stored
   expect(await world.pull('old', 2, { expression: 'paid' })).toEqual([[], 2])
 })
 
-test('a held pull waits, and ends when the other member leaves', async () => {
+test('a held pull waits, and ends with the other filter', async () => {
   const world = await rolling()
   let isEnded = false
   const held = world.startPull('old', 2, { waitMs: 20_000 }).finally(() => (isEnded = true))
@@ -41,6 +42,7 @@ test('a held pull waits, and ends when the other member leaves', async () => {
   await world.wait(2_000)
   expect(isEnded).toBe(false)
   await world.unregister('new')
+  await world.end(WIDE)
   await world.wait(500)
   expect([isEnded, (await held).nextOffset]).toEqual([true, 2])
   expect(await world.pull('old', 2)).toEqual([['paid3', 'paid4'], 5])
@@ -59,9 +61,7 @@ test('a new leader serves no push consumer of several filters before its heartbe
   await world.changeLeader()
   expect(await world.pull('old', 0)).toEqual([[], 0])
   await world.heartbeat('old', 'paid')
-  expect(await world.pull('old', 0)).toEqual([['paid0'], 1])
-  await world.heartbeat('new', WIDE)
-  expect(await world.pull('old', 1)).toEqual([[], 2])
+  expect(await world.pull('old', 0)).toEqual([['paid0'], 2])
 })
 
 test('a new leader serves the members of one filter at once, and keeps that filter for them', async () => {
@@ -74,13 +74,8 @@ test('a new leader serves the members of one filter at once, and keeps that filt
   expect(await world.pull('new', 0)).toEqual([['paid1'], 2])
 })
 
-test.each([
-  [false, ['paid0']],
-  [true, ['paid0', 'paid3']],
-])("a pop with lossyFilters=%s and another member's message gets %j", async (lossyFilters, bodies) => {
-  const world = await rolling()
-  const { sim } = world
-  await sim.finish(sim.admin.updateGroup({ ...groupRequest('g', 'earliest', 0, 100), lossyFilters }))
+test("a pop stops at another member's message", async () => {
+  const { sim } = await rolling()
   await sim.finish(sim.broker.classic.setMode({ group: 'g', topic: 't', mode: 'POP', shareCount: 0 }))
   const popped = sim.broker.classic.pop({
     requestKey: requestKey(),
@@ -94,28 +89,7 @@ test.each([
     startsAtOldest: true,
     needsOrder: false,
   })
-  expect(bodiesOf(await sim.finish(popped))).toEqual(bodies)
-})
-
-test('a classic group of level 17 keeps skipping, until the operator follows the advice of status', async () => {
-  const world = await rolling({ oldLevel: 17 })
-  const { sim } = world
-  const skipped = [['paid0', 'paid3'], 4]
-  await sim.finish(sim.admin.createGroup(groupRequest('unused', 'earliest', 0, 3)))
-  await sim.upgrade()
-  await world.wait(15_000)
-  expect(['g', 'unused'].map((name) => sim.broker.machine.group(name)?.policy.lossyFilters)).toEqual([
-    true,
-    undefined,
-  ])
-  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 100)))
-  await sim.finish(sim.admin.updateGroup(groupRequest('g', 'earliest', 0, 5)))
-  expect(await world.pull('old', 0, { expression: 'paid' })).toEqual(skipped)
-  expect(filterWarnings(sim.broker)).toMatchObject([
-    { code: 'filters-lossy', text: expect.stringContaining('group update g --no-lossy-filters') },
-  ])
-  await sim.finish(sim.admin.updateGroup({ ...groupRequest('g', 'earliest', 0, 5), lossyFilters: false }))
-  expect(await world.pull('old', 0)).toEqual([['paid0'], 2])
+  expect(bodiesOf(await sim.finish(popped))).toEqual(['paid0'])
 })
 
 test('status and group why name both filters, their clients and the waiting message', async () => {
@@ -132,6 +106,7 @@ test('status and group why name both filters, their clients and the waiting mess
   expect(diagnoseGroup({ ...inspection, ...facts }).find(({ cause }) => cause === 'filter')).toMatchObject({
     text: { en: expect.stringContaining(filters) },
     message: { topic: 't', queueId: 0, offset: 2 },
+    commands: [expect.any(String), `group end-filter g --topic t --filter ${filterId(filterOf(WIDE))}`],
   })
   await world.pull('new', 2)
   expect(filterWarnings(broker)).toEqual([])

@@ -1,53 +1,141 @@
-/** When a filter whose consumer has no call in progress ends, and what finding that out costs. */
-import { expect, test } from 'vitest'
-import { FILTER_SILENCE_MS } from '../../../src/base/limits.ts'
-import { ITEM_UNITS } from '../../../src/base/scheduler.ts'
-import { FilterLifetime } from '../../../src/broker/filter/filter-lifetime.ts'
-import { RunningFilters } from '../../../src/broker/filter/running-filters.ts'
-import { filterOf, FilterWorld } from '../support/filter-world.ts'
+/** A filter has one lifetime in every protocol, which no passing absence of its consumer shortens. */
+import { describe, expect, test } from 'vitest'
+import { FILTER_LIFETIME_MS } from '../../../src/base/limits.ts'
+import { CLASSIC_SUBSCRIPTIONS_MAX } from '../../../src/broker/machine/classic/classic-group.ts'
+import { filterOf, FilterWorld, memberOf } from '../support/filter-world.ts'
 
-/** Judges a worker that holds no message, and has been silent for this long. */
-function isRunningAfter(
-  { sim }: FilterWorld,
-  silentMs: number,
-  charge = (_units: number): void => undefined,
-): boolean {
-  const { broker, clock } = sim
-  const options = {
-    view: broker.machine,
-    clock,
-    now: () => broker.now(),
-    scheduler: { charge },
-    liveness: { isAlive: () => false },
-  }
-  const filters = new RunningFilters()
-  const use = filters.add(filterOf('a'), 'worker', 'silent', clock.mono() - silentMs)
-  return new FilterLifetime(options, broker.machine.group('g'), 't', filters, false).isRunning(use)
-}
+const WORKER = { isSessionless: true }
+/** A new leader can add the slack of a lease, and ends a filter in its next round. */
+const MARGIN_MS = 45_000
 
-test('the filter of an idle worker ends exactly when its silence reaches the limit', async () => {
+test('a busy consumer keeps its filter, although its client has another consumer', async () => {
   const world = await FilterWorld.start()
-  expect([FILTER_SILENCE_MS - 1, FILTER_SILENCE_MS].map((ms) => isRunningAfter(world, ms))).toEqual([
-    true,
-    false,
+  const { operations } = world.sim.broker
+  for (const tag of ['paid', 'refunded']) await world.take('client', tag, WORKER)
+  await world.send('paid')
+  for (let passedMs = 0; passedMs < 720_000; passedMs += 240_000) {
+    await world.wait(240_000)
+    expect(await world.take('client', 'refunded', WORKER)).toEqual([])
+    await world.sim.finish(operations.contact('g', ['t'], 'client', true, [filterOf('paid')]))
+  }
+  expect(await world.take('client', 'paid', WORKER)).toEqual(['paid0'])
+})
+
+test('the messages of a new classic consumer wait while it reconnects', async () => {
+  const world = await FilterWorld.start()
+  await world.heartbeat('old', 'paid')
+  await world.heartbeat('new', 'paid || refunded')
+  await world.send('refunded')
+  await world.unregister('new')
+  await world.wait(1_000)
+  expect(await world.pull('old', 0, { expression: 'paid' })).toEqual([[], 0])
+  await world.heartbeat('new', 'paid || refunded')
+  expect(await world.pull('new', 0)).toEqual([['refunded0'], 1])
+})
+
+test('a classic group from level 17 loses no message while it changes its filter', async () => {
+  const world = await FilterWorld.start({ oldLevel: 17 })
+  await world.heartbeat('old', 'paid')
+  await world.sim.upgrade()
+  await world.heartbeat('new', 'paid || refunded')
+  await world.send('paid', 'refunded')
+  expect(await world.pull('old', 0, { expression: 'paid' })).toEqual([['paid0'], 1])
+  expect(world.sim.broker.machine.group('g')?.policy).not.toHaveProperty('lossyFilters')
+})
+
+describe.each(['session', 'worker', 'classic'] as const)('the filter of a stopped %s consumer', (kind) => {
+  /** Returns what the consumer of a tag gets from the start of the queue. */
+  async function read(world: FilterWorld, tag: string): Promise<string[]> {
+    if (kind !== 'classic') return world.take(tag, tag, { isSessionless: kind === 'worker' })
+    await world.heartbeat(tag, tag)
+    return (await world.pull(tag, 0))[0]
+  }
+
+  /** A message for `old` precedes one for `new`. */
+  async function stalled(): Promise<FilterWorld> {
+    const world = await FilterWorld.start()
+    for (const tag of ['old', 'new']) await read(world, tag)
+    await (kind === 'classic' ? world.unregister('old') : world.terminate('old'))
+    await world.send('junk', 'old', 'new')
+    return world
+  }
+
+  test.each([false, true])('lasts for its lifetime, with a leader change: %s', async (changesLeader) => {
+    const world = await stalled()
+    await world.wait(70_000)
+    expect(await read(world, 'new')).toEqual([])
+    if (changesLeader) await world.changeLeader()
+    await world.wait(FILTER_LIFETIME_MS - 70_000 - MARGIN_MS)
+    expect(await read(world, 'new')).toEqual([])
+    await world.wait(2 * MARGIN_MS)
+    expect(await read(world, 'new')).toEqual(['new2'])
+  })
+
+  test.each([false, true])('ends when an operator asks, with a leader change: %s', async (changesLeader) => {
+    const world = await stalled()
+    expect([await world.end('old'), await world.end('old')]).toEqual([true, false])
+    if (changesLeader) await world.changeLeader()
+    expect(await read(world, 'new')).toEqual(['new2'])
+  })
+
+  test('counts again when its consumer returns after the operator has ended it', async () => {
+    const world = await FilterWorld.start()
+    await read(world, 'old')
+    await world.end('old')
+    await read(world, 'old')
+    await world.changeLeader()
+    await world.send('old', 'new')
+    expect(await read(world, 'new')).toEqual([])
+  })
+})
+
+test('an operator cannot end a filter with which a receive waits', async () => {
+  const world = await FilterWorld.start()
+  void world.poll('a', 'a', { pollUntilMono: world.sim.clock.mono() + 20_000 })
+  await world.wait(500)
+  await expect(world.end('a')).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+})
+
+test('a new leader skips nothing for a filter that is too long to record, until its consumer returns', async () => {
+  const world = await FilterWorld.start()
+  const [x = '', y = ''] = ['x', 'y'].map((tag) => `${'a'.repeat(5_000)} || ${tag}`)
+  for (const expression of [x, y]) await world.take('client', expression)
+  await world.changeLeader()
+  await world.send('y', 'junk', 'x')
+  expect([await world.take('x', x), await world.take('y', y), await world.take('x', x)]).toEqual([
+    [],
+    ['y0'],
+    ['x2'],
   ])
 })
 
-test('the search for the holders of messages is charged for each claim', async () => {
-  const world = await FilterWorld.start()
-  await world.send('b', 'b', 'b')
-  await world.hold('busy', 'b')
-  let units = 0
-  isRunningAfter(world, FILTER_SILENCE_MS, (more) => (units += more))
-  expect(units).toBe(3 * ITEM_UNITS)
-})
+describe('no message waits for', () => {
+  test('a consumer that announces a filter and never receives with it', async () => {
+    const world = await FilterWorld.start()
+    await world.take('a', 'a')
+    await world.sim.finish(world.sim.broker.operations.contact('g', ['t'], 'b', false, [filterOf('b')]))
+    await world.send('b', 'a')
+    expect(await world.take('a', 'a')).toEqual(['a1'])
+  })
 
-test('a filter that a consumer resumes while its end is being recorded stays', () => {
-  const filters = new RunningFilters()
-  for (const tag of ['resumed', 'gone']) filters.add(filterOf(tag), 'session', tag, 0)
-  filters.endUses(() => false)
-  const unused = filters.all
-  filters.add(filterOf('resumed'), 'session', 'resumed', 1)
-  filters.removeUnused(unused)
-  expect(filters.all.map(({ filter }) => filter.text.expression)).toEqual(['resumed'])
+  test('a classic consumer that the group refuses', async () => {
+    const world = await FilterWorld.start()
+    const register = (clientId: string, expression: string, topics: readonly string[]): Promise<void> => {
+      const all = topics.map((topic) => ({ topic, expressionType: 'TAG', expression, version: 9 }))
+      return world.sim.finish(world.sim.broker.classic.register('g', memberOf(clientId), all))
+    }
+    await register('a', 'a', ['t', 'other'])
+    const tooMany = ['t', ...Array.from({ length: CLASSIC_SUBSCRIPTIONS_MAX - 1 }, (_, at) => `t${at}`)]
+    await expect(register('b', 'b', tooMany)).rejects.toMatchObject({ code: 'LIMIT_REACHED' })
+    await world.send('b', 'a')
+    expect(await world.pull('a', 0)).toEqual([['a1'], 2])
+  })
+
+  test('consumers without a filter, if the leader changes before the first receive', async () => {
+    const world = await FilterWorld.start()
+    await world.sim.finish(world.sim.broker.operations.contact('g', ['t'], 'a', false, [filterOf('a')]))
+    await world.changeLeader()
+    await world.send('junk', 'a')
+    expect(await world.take('a', 'a')).toEqual(['a1'])
+  })
 })

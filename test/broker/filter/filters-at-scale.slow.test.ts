@@ -1,21 +1,12 @@
 /** Running filters, where they meet many members and a second broker group. */
 import { expect, test, vi } from 'vitest'
-import { FILTER_SILENCE_MS } from '../../../src/base/limits.ts'
-import { FilterLifetime } from '../../../src/broker/filter/filter-lifetime.ts'
-import { ROUND_MS, start } from '../../cluster/growth/subscription-scene.ts'
+import { FilterRecord } from '../../../src/broker/filter/filter-record.ts'
+import { start } from '../../cluster/growth/subscription-scene.ts'
 import { message } from '../../support/simulated/sim-broker.ts'
 import { filterOf, FilterWorld, memberOf } from '../support/filter-world.ts'
 
 const WORKER = { isSessionless: true }
 const subscription = (topic, expression) => ({ topic, expressionType: 'TAG', expression, version: 1 })
-
-test('an existing automatic classic group keeps lossy filters in a broker group that copies its subscription', async () => {
-  const { world, a, b, pass } = await start({ options: { oldLevel: 17 } })
-  await world.finish(a.sim().broker.classic.register('g', memberOf('one'), [subscription('t', 'a')]))
-  for (const group of [a, b]) await world.finish(group.sim().upgrade())
-  await pass(3 * ROUND_MS)
-  expect([a, b].map((group) => group.view().group('g').policy.lossyFilters)).toEqual([true, true])
-})
 
 test('a worker that holds a message of one broker group keeps its filter in the other', async () => {
   const { world, a, b, pass } = await start()
@@ -30,12 +21,12 @@ test('a worker that holds a message of one broker group keeps its filter in the 
   await send(a, 'long job')
   expect(await world.finish(a.sim().receive({ ...refunded, invisibleMs: 300_000 }))).toHaveLength(1)
   for (const group of [a, b]) await send(group)
-  await pass(2 * FILTER_SILENCE_MS)
+  await pass(60_000)
   for (const group of [a, b]) await group.consume('g', paid)
   expect([await a.consume('g', refunded), await b.consume('g', refunded)]).toEqual([['m'], ['m']])
 })
 
-test('the first heartbeats of many members with one filter make a new leader judge each member only a few times', async () => {
+test('the first heartbeats of many members with one filter make a new leader check its record at most once', async () => {
   const world = await FilterWorld.start()
   const members = Array.from({ length: 100 }, (_, at) => memberOf(`10.0.0.1@instance-${at}`))
   const beat = ({ sim } = world) =>
@@ -46,7 +37,7 @@ test('the first heartbeats of many members with one filter make a new leader jud
     )
   await beat()
   await world.changeLeader()
-  const judged = vi.spyOn(FilterLifetime.prototype, 'isRunning')
+  const checked = vi.spyOn(FilterRecord.prototype, 'needsLeases')
   await beat()
-  expect(judged.mock.calls.length).toBeLessThan(5 * members.length)
+  expect(checked.mock.calls.length).toBeLessThanOrEqual(1)
 })

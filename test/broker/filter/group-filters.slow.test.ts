@@ -1,12 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { FILTER_BUSY_MS_MAX, FILTER_SILENCE_MS, LEADER_GRACE_MS } from '../../../src/base/limits.ts'
 import type { Readiness } from '../../../src/broker/consume/receive/watchers.ts'
 import { requestKey } from '../../support/simulated/sim-broker.ts'
 import { COLLIDING_TAG } from '../../sim/service/checks/filter-model.ts'
 import { bodiesOf, filterOf, FilterWorld } from '../support/filter-world.ts'
-import type { ReceiveRequest } from '../../../src/broker/leader-port.ts'
 
-const WORKER = { isSessionless: true }
 /** Two rounds of the job. */
 const ROUNDS_MS = 11_000
 
@@ -100,56 +97,21 @@ test('a watcher keeps its filter running, and wakes when the message before its 
 })
 
 describe('a filter', () => {
-  /** Consumer `old` holds a message of its filter `b`. Another message for it precedes one for `a`. */
-  async function blocked(terms: Partial<ReceiveRequest>): Promise<FilterWorld> {
+  test('wakes the waiting receivers when it ends', async () => {
     const world = await FilterWorld.start()
-    await world.send('b')
-    await world.hold('old', 'b', terms)
+    await world.take('old', 'b')
     await world.send('b', 'a')
-    expect(await world.take('new', 'a')).toEqual([])
-    return world
-  }
-
-  test('ends with the termination of its client, which wakes the waiting receivers', async () => {
-    const world = await blocked({ invisibleMs: 60_000 })
     const waiting = world.poll('new', 'a', { pollUntilMono: world.sim.clock.mono() + 2_000 })
-    await world.terminate('old')
-    expect(bodiesOf(await world.sim.finish(waiting))).toEqual(['a2'])
+    await world.wait(500)
+    await world.end('b')
+    expect(bodiesOf(await world.sim.finish(waiting))).toEqual(['a1'])
   })
 
-  test('ends when its client changes it', async () => {
-    const world = await blocked({ invisibleMs: 60_000 })
-    expect(await world.take('old', 'a')).toEqual(['a2'])
-  })
-
-  test('of a worker lasts while the worker holds a message, up to a limit', async () => {
-    const world = await blocked({ ...WORKER, invisibleMs: 3_600_000 })
-    await world.wait(FILTER_BUSY_MS_MAX - ROUNDS_MS)
-    expect(await world.take('new', 'a')).toEqual([])
-    await world.wait(FILTER_SILENCE_MS + 2 * ROUNDS_MS)
-    expect(await world.take('new', 'a')).toEqual(['a2'])
-  })
-
-  test('of a worker lasts while the worker announces itself, and ends after its silence', async () => {
-    const world = await blocked({ ...WORKER, invisibleMs: 1_000 })
-    for (let i = 0; i < 4; i++) {
-      await world.wait(20_000)
-      await world.sim.finish(world.sim.broker.operations.contact('g', ['t'], 'old', true))
-      expect(await world.take('new', 'a')).toEqual([])
-    }
-    await world.wait(FILTER_SILENCE_MS + ROUNDS_MS)
-    expect(await world.take('new', 'a')).toEqual(['a2'])
-  })
-
-  test('of a session lasts while its client sends heartbeats, and ends after it has died', async () => {
-    const world = await blocked({ invisibleMs: 1_000 })
-    for (let i = 0; i < 4; i++) {
-      world.sim.broker.operations.clientSeen('old')
-      await world.wait(40_000)
-      expect(await world.take('new', 'a')).toEqual([])
-    }
-    await world.wait(20_000 + FILTER_SILENCE_MS + ROUNDS_MS)
-    expect(await world.take('new', 'a')).toEqual(['a2'])
+  test("outlasts its client's change to another filter", async () => {
+    const world = await FilterWorld.start()
+    await world.take('client', 'b')
+    await world.send('b', 'a')
+    expect([await world.take('client', 'a'), await world.take('client', 'b')]).toEqual([[], ['b0']])
   })
 
   test('is refused beyond the limit', async () => {
@@ -170,34 +132,15 @@ describe('a filter', () => {
   })
 })
 
-describe('a new leader', () => {
-  test.each([
-    ['the only filter', ['b']],
-    ['several filters', ['a', 'b']],
-  ])('skips nothing that %s of its predecessor may match, until its grace ends', async (_, earlier) => {
-    const world = await FilterWorld.start()
-    for (const expression of earlier) await world.take(expression, expression)
-    await world.changeLeader()
-    await world.send('b', 'b', 'a')
-    expect(await world.take('a', 'a')).toEqual([])
-    expect(await world.take('b', 'b', { messagesMax: 1 })).toEqual(['b0'])
-    await world.terminate('b')
-    await world.wait(LEADER_GRACE_MS + ROUNDS_MS)
-    expect(await world.take('a', 'a')).toEqual(['a2'])
-  })
-
-  test('waits beyond its grace for a consumer that is busy with a message', async () => {
-    const world = await FilterWorld.start()
-    await world.take('a', 'a')
-    await world.send('b')
-    const held = await world.hold('b', 'b', { invisibleMs: 300_000 })
-    await world.changeLeader()
-    await world.send('b')
-    await world.wait(2 * LEADER_GRACE_MS)
-    expect(await world.take('a', 'a')).toEqual([])
-    await world.ack('b', held)
-    expect(await world.take('b', 'b')).toEqual(['b1'])
-  })
+test.each([
+  ['the only filter', ['b']],
+  ['several filters', ['a', 'b']],
+])('a new leader skips exactly what %s of its predecessor cannot match', async (_, earlier) => {
+  const world = await FilterWorld.start()
+  for (const expression of earlier) await world.take(expression, expression)
+  await world.changeLeader()
+  await world.send('junk', 'a', 'b', 'a')
+  expect([await world.take('a', 'a'), await world.take('b', 'b')]).toEqual([['a1'], ['b2']])
 })
 
 test('one filter takes no lease, and a new leader skips for it at once', async () => {
@@ -236,7 +179,7 @@ test('a subscription stops recording a filter before a receiver skips what that 
   const recorded = (): string | undefined =>
     machine.subscriptions.find(machine.group('g')?.id ?? 0, 't')?.fields.filter.expression
   expect(recorded()).toBe('b')
-  await world.terminate('b')
+  await world.end('b')
   expect([await world.sim.finish(waiting), recorded()]).toEqual([[], 'a'])
   await world.wait(30_000)
   expect(machine.queue(machine.topic('t')?.queues[0] ?? 0)?.unowned).toMatchObject({ start: 0, end: 1 })

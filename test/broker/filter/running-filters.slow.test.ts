@@ -1,6 +1,7 @@
 /**
  * Random releases of a group's consumers, with leader changes. The oracle: a message is delivered if a consumer whose filter
- * matches it was running from its send until the group passed it. In the end the group has passed every message.
+ * matches it was running from its send until the group passed it. In the end an operator ends the former filters, and the group
+ * passes every message.
  */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -158,6 +159,8 @@ test.each(PROTOCOLS)(
         else if (step.type === 'stop' && consumer && running.length > 1)
           await release.stop(consumer, step.crashes)
       }
+      const inUse = running.map(({ expression }) => expression)
+      for (const former of EXPRESSIONS) if (!inUse.includes(former)) await world.end(former)
       for (let round = 0; round < 40 && release.lag > 0; round++) {
         await release.wait()
         for (const consumer of running) await release.read(consumer)

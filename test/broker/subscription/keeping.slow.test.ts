@@ -232,7 +232,7 @@ test('a subscription that has never received counts its loss from its start', as
   expect(world.machine.losses().get(id).undelivered).toBe(6)
 })
 
-test('polls with changing filters write only one lease, and an idle subscription still counts as used', async () => {
+test('polls with changing filters write only a lease for each, and an idle subscription still counts as used', async () => {
   const world = await start({ options: { ...LONG_TICKS, tickMs: 50 } })
   await world.consume({ filter: tag('a') })
   await world.consume({ filter: tag('b') })
@@ -241,8 +241,8 @@ test('polls with changing filters write only one lease, and an idle subscription
   for (const name of ['a', 'b', 'c']) await world.consume({ filter: tag(name) })
   // While a lease exists, the leader also stamps an idle log.
   const kinds = propose.mock.calls.map(([{ chunks }]) => chunks[0][0])
-  expect(kinds.filter((kind) => kind !== COMMAND_KINDS.advance)).toEqual([])
-  expect([world.machine.leases.size, world.record('g').filter.expression]).toEqual([1, 'b'])
+  expect(kinds.filter((kind) => kind !== COMMAND_KINDS.advance)).toEqual([COMMAND_KINDS.setLeases])
+  expect([world.machine.leases.size, world.record('g').filter.expression]).toEqual([3, 'b'])
   await world.sim.run(HOUR_MS + 60_000, 60_000)
   await world.consume({ filter: tag('b') })
   expect(world.record('g')).toMatchObject({ firstUsedAt: usedAt })

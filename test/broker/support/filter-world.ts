@@ -1,7 +1,8 @@
 /** A broker with topic `t` and consumer group `g`, whose consumers read with different filters. */
+import { broken } from '../../../src/base/assert.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import type { ClassicMember, ClassicPullResult } from '../../../src/broker/classic/classic-operations.ts'
-import type { MessageFilter } from '../../../src/broker/filter/message-filter.ts'
+import { filterId, type MessageFilter } from '../../../src/broker/filter/message-filter.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../../../src/broker/leader-port.ts'
 import {
@@ -101,6 +102,14 @@ export class FilterWorld {
 
   terminate(clientId: string): Promise<void> {
     return this.sim.finish(this.sim.broker.operations.terminate(clientId, 'g'))
+  }
+
+  /** As `group end-filter`. */
+  end(expression: string): Promise<boolean> {
+    const { filters, machine } = this.sim.broker
+    return this.sim.finish(
+      filters.end(machine.group('g') ?? broken('the group exists'), 't', filterId(filterOf(expression))),
+    )
   }
 
   /** A classic heartbeat with a new subscription version, as after a rebalance. */

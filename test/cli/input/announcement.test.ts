@@ -112,6 +112,7 @@ test.each<[string, string, typeof RESPONSES]>([
   ['group delete g', 'DeleteGroup', { DescribeGroup: 'FORBIDDEN' }],
   ['group reset g --topic t --latest', 'ResetOffsets', {}],
   ['group skip g --topic t --queue 0 --offset 1', 'SkipMessage', {}],
+  ['group end-filter g --topic t --filter 0a1b2c3d', 'EndFilter', {}],
   ['ledger trim l 6', 'Trim', ledger(2)],
   ['ledger delete l', 'DeleteLedger', ledger(2)],
   ['ledger delete l', 'DeleteLedger', ledger(0, { index: 4 })],

@@ -1,6 +1,7 @@
 /** A consumer that is busy in one broker group keeps its filter running in the others. */
 import { expect, test, vi } from 'vitest'
-import { FILTER_BUSY_MS_MAX } from '../../../src/base/limits.ts'
+import { FILTER_LIFETIME_MS } from '../../../src/base/limits.ts'
+import { filterId } from '../../../src/broker/filter/message-filter.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import { bodyText, message } from '../../support/simulated/sim-broker.ts'
 import { ROUND_MS, start } from './subscription-scene.ts'
@@ -78,26 +79,29 @@ test.each(Object.keys(FAULTS))(
   },
 )
 
-test.each([
-  ['changes its leader', 180_000],
-  ['is down', FILTER_BUSY_MS_MAX + 60_000],
-])('the filter of a consumer that never returns ends, if its group %s', async (fault, ms) => {
-  const { receiveFor } = await holdThrough(fault)
-  expect(await receiveFor(ms)).toEqual(['behind'])
-})
+test.each(Object.keys(FAULTS))(
+  'the filter of a consumer that never returns ends, if its group %s',
+  async (fault) => {
+    const { b, pass, receive } = await holdThrough(fault)
+    for (const _ of [1, 2]) {
+      expect(await receive(b, 'old')).toEqual([])
+      await pass(FILTER_LIFETIME_MS / 2 + 30_000)
+    }
+    expect(await receive(b, 'old')).toEqual(['behind'])
+  },
+)
 
-test('the filter of a departed consumer ends in every group, and the groups then exchange nothing', async () => {
-  const { a, b, pass, send, receive } = await startReleasing()
+test('a filter that an operator has ended is not learnt again from another group, and the groups then exchange nothing', async () => {
+  const { world, a, b, pass, send, receive } = await startReleasing()
   await receive(b, 'old')
   await receive(a, 'new')
   await send(b, 'unwanted', 'new')
   await send(b, 'behind', 'old')
-  const received = []
-  for (let round = 0; round < 7; round++) {
-    for (const group of [a, b]) received.push(...(await receive(group, 'old')))
-    await pass(ROUND_MS)
-  }
-  expect(received).toEqual(['behind'])
+  const end = ({ sim, view }) =>
+    world.finish(sim().broker.filters.end(view().group('g'), 't', filterId(parseFilter('tag', 'new'))))
+  expect([await receive(b, 'old'), await end(b)]).toEqual([[], true])
+  await pass(ROUND_MS)
+  expect([await receive(b, 'old'), await end(a)]).toEqual([['behind'], true])
   const calls = [a, b].map(({ sim }) => vi.spyOn(sim().broker.filters, 'exchange'))
   await pass(ROUND_MS)
   expect(calls.flatMap(({ mock }) => mock.calls)).toEqual([])

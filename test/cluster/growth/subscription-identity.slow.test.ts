@@ -285,7 +285,7 @@ test('a command exchanges only its own subscription', async () => {
 
 test('a group copies the attributes of a consumer group', async () => {
   const { world, a, b } = await start()
-  const policy = { lossyFilters: true, deliveryRateMax: 5, liteWildcard: true }
+  const policy = { deliveryRateMax: 5, liteWildcard: true }
   await b.createGroup('upgraded', 'default', policy)
   await b.declare('upgraded')
   await world.finish(a.sim().broker.subscriptionSync.catchUpWith(['b']))

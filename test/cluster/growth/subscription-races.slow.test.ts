@@ -1,5 +1,6 @@
 /** Deletions, ended holds and recorded pulls, where they meet running consumers, restores and older broker groups. */
 import { expect, test, vi } from 'vitest'
+import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { localCopy } from '../../../src/broker/consume/offsets/cluster-start.ts'
 import { catalogSummary } from '../../../src/health/status/cluster/describe-cluster.ts'
 import { RETENTION_MS, ROUND_MS, start } from './subscription-scene.ts'
@@ -135,9 +136,16 @@ test('a deletion of a lite subscription that misses a group fails, or completes 
   expect(b.subscribers()).toEqual(isDone ? [] : ['g'])
 })
 
-test('a consumer group that the upgrade has marked as lossy in one broker group does not count as drifted', async () => {
-  const { a, b } = await start()
-  await a.createGroup('g', 'default', { lossyFilters: true })
-  await b.createGroup('g', 'default')
+test('a consumer group that the upgrade to level 18 has marked as lossy in one broker group does not count as drifted', async () => {
+  const { world, a, b } = await start({ options: { oldLevel: 18 } })
+  for (const group of [a, b]) await group.createGroup('g', 'default')
+  const update = encodeCommand({
+    type: 'updateGroup',
+    name: 'g',
+    ...a.view().group('g').policy,
+    lossyFilters: true,
+  })
+  await world.finish(a.sim().broker.log.propose(update))
+  expect(a.view().group('g').policy.lossyFilters).toBe(true)
   expect(catalogSummary(a.view()).consumerGroups).toEqual(catalogSummary(b.view()).consumerGroups)
 })

@@ -1,7 +1,7 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { MEMBER_CLIENT } from '../../../src/messaging/caller.ts'
-import { CONTACT } from '../../../src/messaging/clients/client-life.ts'
+import { CONTACT, FILTERED_CONTACT } from '../../../src/messaging/clients/client-life.ts'
 import { HANDED_OVER } from '../../../src/messaging/consume/claim-reports.ts'
 import { SEND } from '../../../src/messaging/send/send.ts'
 import { draftMessage, sendBytes, world } from '../../frontends/grpc/support/facade-world.ts'
@@ -25,6 +25,18 @@ test('reports reach the leader of another broker group', async () => {
     contacts: [['billing', ['orders'], 'client']],
     seen: ['client', 'idle'],
   })
+})
+
+test('a contact carries its filters, and is repeated without them if the leader lacks the operation', async () => {
+  const { context, operations } = world()
+  const { messaging } = new ForwardingPair({ leader: { context } }).entry
+  const contact = vi.spyOn(context.operations, 'contact')
+  contact.mockRejectedValueOnce(new BrokerError('NOT_IMPLEMENTED', 'unknown operation'))
+  const filters = [{ language: 'tag', expression: 'paid' }] as const
+  messaging.notify(FILTERED_CONTACT, MEMBER_CLIENT, { group: 'billing', topics: ['orders'], filters })
+  await settle()
+  expect(contact.mock.calls.map((call) => call[4]?.map((one) => one?.text))).toEqual([filters, []])
+  expect(operations.contacts).toHaveLength(1)
 })
 
 test('a deposed leader refuses a forwarded call, and does not forward it again', async () => {

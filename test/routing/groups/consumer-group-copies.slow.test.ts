@@ -80,7 +80,7 @@ test.each([
   [19, true],
 ])('a broker group of level %i copies the attributes that it can store', async (level, unordered) => {
   const { a, b } = await linked({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => level } })
-  const attributes = { denyBroadcast: true, lossyFilters: true }
+  const attributes = { denyBroadcast: true, liteWildcard: true }
   await a.finish(
     a.admin.createGroup({ ...groupRequest('g', 'earliest', 0, 3), ...attributes, unordered: true }),
   )

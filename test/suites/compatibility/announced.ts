@@ -39,6 +39,12 @@ export const ANNOUNCED: readonly Announced[] = [
     newer: 'exit code 78',
     changelog: 'remove `metrics.auth` and `--metrics-auth`',
   },
+  ...['create > --lossy-filters', 'update > --lossy-filters', 'update > --no-lossy-filters'].map((flag) => ({
+    observation: `commands: dledger-cli group ${flag}`,
+    older: 'needs no value',
+    newer: '<absent>',
+    changelog: 'a classic group from 1.1.0 loses no message',
+  })),
   ...['an open member', 'an open name server'].map((name) => ({
     observation: `configuration: ${name} > result`,
     older: 'exit code 0',

@@ -116,8 +116,8 @@ export function definitionOf({ name, start, policy }: GroupView): CreateGroup {
 }
 
 /** See `ConsumerGroupCopy.isAutomatic`. */
-export function isAutomaticCopy({ automatic, fifo, policy }: GroupView): boolean {
-  return automatic !== undefined && !fifo && policy.lossyFilters !== true
+export function isAutomaticCopy({ automatic, fifo }: GroupView): boolean {
+  return automatic !== undefined && !fifo
 }
 
 export interface ClusterStart extends GroupStart {

@@ -26,7 +26,7 @@ import type {
 } from '../commands.ts'
 import { removeSubscription } from '../subscription/lifecycle.ts'
 import { markAutomatic, unmarkAutomatic } from './automatic-groups.ts'
-import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
+import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy, STORED_OPTIONS } from './group-policy.ts'
 import { Group } from './groups.ts'
 import { endConsumer } from '../consume/claims/claim-ownership.ts'
 import {
@@ -123,7 +123,7 @@ export function createGroup(state: MachineState, command: CreateGroup): Reply {
   }
   // Binding to a topic of type LITE has turned the group into a FIFO group.
   const fifo = command.fifo || boundTopic(state, existing) !== undefined
-  // The upgrade sets this attribute, and must not make the command that created the group fail when it is repeated.
+  // The upgrade to level 18 sets this attribute, and must not make the command that created the group fail when it is repeated.
   const lossyFilters = command.lossyFilters === true || existing.policy.lossyFilters === true
   const same =
     isSamePolicy(existing.policy, { ...command, fifo, lossyFilters }) &&
@@ -165,7 +165,7 @@ export function policyFault(policy: GroupPolicy): string | undefined {
 /** Extracts the policy from a command. */
 export function policyOf(command: GroupPolicy): GroupPolicy {
   const { attemptsMax, fifo, backoff, exclusive = false } = command
-  const options = changes(GROUP_OPTIONS, {}, command)
+  const options = changes(STORED_OPTIONS, {}, command)
   return { attemptsMax, fifo, backoff, ...(exclusive && { exclusive }), ...options }
 }
 

@@ -7,7 +7,14 @@
  * format level 4 and only if one differs from its default, the attributes: u8 priority factor, u32 lite quota.
  * From level 11 and only if a tagged attribute differs from its default, those two and then `tagged-attributes.ts`.
  */
-import { changes, isSame, type Settings, withDefaults } from '../../../base/attributes/attribute.ts'
+import {
+  type Attributes,
+  changes,
+  entriesOf,
+  isSame,
+  type Settings,
+  withDefaults,
+} from '../../../base/attributes/attribute.ts'
 import { GROUP_NAMED_OPTIONS, GROUP_OPTIONS, GROUP_TAGGED_OPTIONS } from '../../../base/attributes/group.ts'
 import { unreachable } from '../../../base/assert.ts'
 import type { Millis } from '../../../base/brand.ts'
@@ -26,8 +33,20 @@ export type RetryBackoff =
       readonly multiplierThousandths: number
     }
 
+/** Only the commands and rows of level 18 have this attribute. It has no effect. */
+const RETIRED_OPTIONS = {
+  lossyFilters: { kind: 'boolean', tag: 7, default: false, help: {}, label: { en: '', zh: '' } },
+} satisfies Attributes
+
+/** The attributes of all levels, in the order of their tags, in which they are written. */
+export const STORED_OPTIONS = Object.fromEntries(
+  entriesOf({ ...GROUP_OPTIONS, ...RETIRED_OPTIONS }).sort(
+    ([, one], [, other]) => (one.tag ?? 0) - (other.tag ?? 0),
+  ),
+) as typeof GROUP_OPTIONS & typeof RETIRED_OPTIONS
+
 /** An absent attribute has its default value. */
-type GroupAttributes = Partial<Settings<typeof GROUP_OPTIONS>>
+type GroupAttributes = Partial<Settings<typeof STORED_OPTIONS>>
 
 export interface GroupPolicy extends GroupAttributes {
   /** Deliveries before a message becomes a dead letter (RocketMQ: retryMaxTimes + 1). */
@@ -82,18 +101,18 @@ export function isRetryDelay(backoff: RetryBackoff, retries: number, ms: number)
 }
 
 /** The effective attributes, including defaults. */
-export function attributesOf(attributes?: GroupAttributes): Required<GroupAttributes> {
+export function attributesOf(attributes?: GroupAttributes): Settings<typeof GROUP_OPTIONS> {
   return withDefaults(GROUP_OPTIONS, attributes)
 }
 
 /** Whether any differs from its default. */
 export function hasAttributes(attributes: GroupAttributes): boolean {
-  return !isSame(GROUP_OPTIONS, {}, attributes)
+  return !isSame(STORED_OPTIONS, {}, attributes)
 }
 
 /** Whether the policy needs the formats of level 11. */
 export function hasTaggedAttributes(attributes: GroupAttributes): boolean {
-  return !isSame(GROUP_TAGGED_OPTIONS, {}, attributes)
+  return attributes.lossyFilters === true || !isSame(GROUP_TAGGED_OPTIONS, {}, attributes)
 }
 
 /** The error message for a client that exceeds its quota. */
@@ -112,7 +131,7 @@ export function isSamePolicy(one: GroupPolicy, other: GroupPolicy): boolean {
     one.attemptsMax === other.attemptsMax &&
     one.fifo === other.fifo &&
     (one.exclusive ?? false) === (other.exclusive ?? false) &&
-    isSame(GROUP_OPTIONS, one, other) &&
+    isSame(STORED_OPTIONS, one, other) &&
     JSON.stringify(one.backoff) === JSON.stringify(other.backoff)
   )
 }
@@ -150,7 +169,7 @@ export function writeOrder(into: Writer, policy: GroupPolicy): void {
   }
   const { priorityFactor, liteSubscriptionQuota } = attributesOf(policy)
   if (hasAttributes(policy)) into.uint8(priorityFactor).uint32(liteSubscriptionQuota)
-  if (hasTaggedAttributes(policy)) writeTagged(into, GROUP_OPTIONS, changes(GROUP_OPTIONS, {}, policy))
+  if (hasTaggedAttributes(policy)) writeTagged(into, STORED_OPTIONS, changes(STORED_OPTIONS, {}, policy))
 }
 
 /** Reads what `writeOrder` wrote except the attributes, whose presence depends on the version. Throws `BytesError`. */
@@ -166,7 +185,7 @@ export function readOrder(from: Reader, attemptsMax: number): GroupPolicy {
 /** Reads the attributes that `writeOrder` wrote. Throws `BytesError`. */
 export function readAttributes(from: Reader, hasTagged: boolean): GroupAttributes {
   const named = { priorityFactor: from.uint8(), liteSubscriptionQuota: from.uint32() }
-  return { ...changes(GROUP_NAMED_OPTIONS, {}, named), ...(hasTagged && readTagged(from, GROUP_OPTIONS)) }
+  return { ...changes(GROUP_NAMED_OPTIONS, {}, named), ...(hasTagged && readTagged(from, STORED_OPTIONS)) }
 }
 
 function readBackoff(from: Reader, kind: RetryBackoff['kind']): RetryBackoff {

@@ -1,12 +1,12 @@
 /** Heartbeat, NotifyClientTermination and SyncLiteSubscription. */
 import type { Subscription } from '../../../rpc/generated/apache-definition.ts'
-import { type ConsumerContact, HEARTBEAT, TERMINATE } from '../../../messaging/clients/client-life.ts'
+import { type FilteredContact, HEARTBEAT, TERMINATE } from '../../../messaging/clients/client-life.ts'
 import { type LiteSync, SYNC_LITE } from '../../../messaging/consume/sync-lite.ts'
 import { refuse } from '../../../messaging/refusal.ts'
 import type { OffsetOption } from '../../../rpc/generated/apache-definition.ts'
 import { Code, OffsetOptionPolicy } from '../../../rpc/generated/apache-enums.ts'
 import { heartbeatRequests, syncLiteRequests, terminationRequests } from '../codecs.ts'
-import { nameOf, statusCall } from './call-codec.ts'
+import { nameOf, statusCall, writtenFilterOf } from './call-codec.ts'
 
 /** By `LiteSubscriptionAction`. */
 const SYNC_ACTIONS = ['add', 'remove', 'replace', 'leave'] as const
@@ -32,8 +32,12 @@ export const SYNC_LITE_CODEC = statusCall(SYNC_LITE, (bytes) => {
 })
 
 /** What the settings of a consumer announce. */
-export function contactOf({ group, subscriptions: entries }: Subscription): ConsumerContact {
-  return { group: nameOf(group), topics: entries.map(({ topic }) => nameOf(topic)) }
+export function contactOf({ group, subscriptions: entries }: Subscription): FilteredContact {
+  return {
+    group: nameOf(group),
+    topics: entries.map(({ topic }) => nameOf(topic)),
+    filters: entries.map(({ expression }) => writtenFilterOf(expression)),
+  }
 }
 
 function startOf(option: OffsetOption | undefined): Pick<LiteSync, 'from' | 'value'> {

@@ -55,7 +55,7 @@ export function catalogSummary(
     })),
     consumerGroups: [...view.groups()]
       .filter(({ name }) => !view.amqp.reserves(name))
-      // The upgrade sets `lossyFilters` and `unordered` only where consumers have been, one broker group at a time.
+      // Upgrades change `lossyFilters` and `unordered` only where consumers have been, one broker group at a time.
       .map(({ name, policy }) => ({
         name,
         digest: digestOf({ ...policy, lossyFilters: false, unordered: false }),

@@ -1,13 +1,11 @@
-/** Reports, on the leader, the consumer groups whose running consumers have different filters. Reads only memory. */
+/** Reports, on the leader, the consumer groups that have several running filters. Reads only memory. */
 import type { Problem } from '../../../base/health/problems.ts'
-import { shellWord } from '../../../base/text/shell-word.ts'
-import { INHERITED_CLIENT_ID, type RunningFilters, UNKNOWN_FILTERS } from '../../../broker/api/delivery.ts'
+import { filterId, type RunningFilters } from '../../../broker/api/delivery.ts'
 import type { Broker } from '../../../broker/api/lifecycle.ts'
 import type { GroupView, QueueNumber } from '../../../broker/api/state.ts'
 import type { ConsumerFilter, FilterWait } from '../../../rpc/generated/admin-types.ts'
 import { filtersText } from '../../diagnosis/filters-text.ts'
 
-const CLIENTS_NAMED_MAX = 3
 const EXPRESSION_LENGTH_MAX = 200
 const WARNINGS_MAX = 20
 
@@ -15,7 +13,7 @@ export function filterWarnings(broker: Broker): Problem[] {
   const warnings: Problem[] = []
   for (const group of broker.machine.groups()) {
     for (const [topic, filters] of broker.filters.of(group.id) ?? []) {
-      const warning = lossWarning(group, topic, filters) ?? waitWarning(broker, group, topic, filters)
+      const warning = waitWarning(broker, group, topic, filters)
       if (warning !== undefined && warnings.push(warning) >= WARNINGS_MAX) return warnings
     }
   }
@@ -42,17 +40,6 @@ export function filterWaitIn(
   return undefined
 }
 
-function lossWarning(group: GroupView, topic: string, filters: RunningFilters): Problem | undefined {
-  if (group.policy.lossyFilters !== true || group.classic?.isClassic !== true || !filters.areSeveral)
-    return undefined
-  return {
-    code: 'filters-lossy',
-    topic,
-    consumerGroup: group.name,
-    text: `classic consumers of group "${group.name}" read topic "${topic}" with different filters, and lose the messages that they skip for each other: ${filtersText(describe(filters, -1))}. To make such messages wait: dledger-cli group update ${shellWord(group.name)} --no-lossy-filters`,
-  }
-}
-
 function waitWarning(
   broker: Broker,
   group: GroupView,
@@ -74,11 +61,10 @@ function waitWarning(
 }
 
 function describe({ all }: RunningFilters, awaited: number): ConsumerFilter[] {
-  return all.map(({ filter, uses }, at) => ({
-    expression: filter === UNKNOWN_FILTERS ? '' : filter.text.expression.slice(0, EXPRESSION_LENGTH_MAX),
-    clientIds: [...uses.keys()]
-      .filter((id) => id !== '' && !id.startsWith(INHERITED_CLIENT_ID))
-      .slice(0, CLIENTS_NAMED_MAX),
+  return all.map(({ filter, clientId }, at) => ({
+    id: filterId(filter),
+    expression: filter.text.expression.slice(0, EXPRESSION_LENGTH_MAX),
+    clientIds: clientId === '' ? [] : [clientId],
     isAwaited: at === awaited,
   }))
 }

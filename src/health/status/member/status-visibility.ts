@@ -67,8 +67,7 @@ function visibleProblem(problem: Problem, caller: StatusReader): Problem {
 /** Clears the fields, and the sentences that `hideNames` alone would not clear. */
 function withoutUnquotedNames(problem: Problem, caller: StatusReader): Problem {
   const { code, topic, consumerGroup, job, failures = 0 } = problem
-  const namesFilters = code === 'filter-awaited' || code === 'filters-lossy'
-  if (namesFilters && !(caller.seesTopic(topic ?? '') && caller.seesGroup(consumerGroup ?? '')))
+  if (code === 'filter-awaited' && !(caller.seesTopic(topic ?? '') && caller.seesGroup(consumerGroup ?? '')))
     return { code, text: 'consumers have different filters in a group or topic that you may not list' }
   if (topic !== undefined && !caller.seesTopic(topic)) {
     const text = 'a topic that you may not list has open transactions and no producer to ask about them'

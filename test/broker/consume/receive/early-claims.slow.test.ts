@@ -12,12 +12,12 @@ import {
   SimBroker,
 } from '../../../support/simulated/sim-broker.ts'
 
-async function started(queues: number): Promise<SimBroker> {
+async function started(queues: number, first: Partial<ReceiveRequest> = {}): Promise<SimBroker> {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 1, queues))
   for (const group of ['g', 'h']) {
     await sim.finish(sim.admin.createGroup(groupRequest(group, 'earliest', 0, 9)))
-    await sim.finish(sim.receive({ group }))
+    await sim.finish(sim.receive({ group, ...first }))
   }
   return sim
 }
@@ -86,8 +86,9 @@ test('a receiver keeps waiting through duplicates, and is not paused by them', a
 })
 
 test('a receiver with a filter claims only matching messages', async () => {
-  const sim = await started(1)
-  const polls = await waiting(sim, { filter: parseFilter('tag', 'red'), messagesMax: 1 })
+  const filter = parseFilter('tag', 'red')
+  const sim = await started(1, { filter })
+  const polls = await waiting(sim, { filter, messagesMax: 1 })
   const { operations } = sim.broker
   await sim.finish(
     Promise.all([operations.send(message('t', 'a', 'blue')), operations.send(message('t', 'b', 'red'))]),

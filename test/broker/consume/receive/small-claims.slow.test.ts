@@ -10,7 +10,7 @@ import {
 } from '../../../../src/broker/consume/receive/small-claims.ts'
 import { parseFilter } from '../../../../src/broker/filter/parse-filter.ts'
 import { bodyText, groupRequest, message, SimBroker } from '../../../support/simulated/sim-broker.ts'
-import { LEADER_GRACE_MS } from '../../../../src/base/limits.ts'
+import type { ReceiveRequest } from '../../../../src/broker/leader-port.ts'
 
 test.each([1, 100, 5_000])(
   '%i queued subscriptions are served in order, within a bounded number of commits',
@@ -62,12 +62,14 @@ test.each([
 })
 
 /** Twice as many topics as small claims may be in progress, each with one message and a consumer group. */
-async function crowded(): Promise<{ readonly sim: SimBroker; readonly topics: readonly string[] }> {
+async function crowded(
+  first: Partial<ReceiveRequest> = {},
+): Promise<{ readonly sim: SimBroker; readonly topics: readonly string[] }> {
   const sim = await SimBroker.start()
   const topics = Array.from({ length: 2 * SMALL_CLAIMS_MIN }, (_, n) => `t${n}`)
   await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 9)))
   await sim.finish(Promise.all(topics.map((topic) => sim.admin.createTopic(topic, 1, 2))))
-  await sim.finish(Promise.all(topics.map((topic) => sim.receive({ topic }))))
+  await sim.finish(Promise.all(topics.map((topic) => sim.receive({ topic, ...first }))))
   await sim.finish(Promise.all(topics.map((topic) => sim.broker.operations.send(message(topic, 'a')))))
   return { sim, topics }
 }
@@ -92,12 +94,11 @@ test('full replies are never deferred', async () => {
 })
 
 test('a claim whose messages were read from the disk for a filter is not deferred', async () => {
-  const { sim: before, topics } = await crowded()
+  const filter = parseFilter('sql', 'color IS NULL')
+  const { sim: before, topics } = await crowded({ filter })
   await before.finish(before.broker.close())
   const sim = await SimBroker.start({ after: before })
-  // Until then the earlier leader's filter counts as a second one.
-  await sim.run(LEADER_GRACE_MS, 1_000)
-  const filter = parseFilter('sql', 'color IS NULL')
+  await sim.run(3_000, 1_000)
   const index = sim.broker.machine.appliedIndex
   const replies = await sim.finish(Promise.all(topics.map((topic) => sim.receive({ topic, filter }))))
   expect(replies.map((reply) => reply.length)).toEqual(topics.map(() => 1))

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { filterId } from '../../../../src/broker/filter/message-filter.ts'
+import { ALL_MESSAGES } from '../../../../src/broker/filter/tag-filter.ts'
 import { millis, queueOffset } from '../../../../src/base/brand.ts'
 import { MODE_IDLE_MS } from '../../../../src/broker/classic/consume-modes.ts'
 import { queueLag } from '../../../../src/broker/consume/offsets/group-lags.ts'
@@ -174,6 +176,8 @@ test('the retry topic that Java derives for pops is never that of another group'
 test('a popped message returns until it is acknowledged, and only its latest receipt is valid', async () => {
   const group = await start()
   await group.heartbeat(new FakeConnection(2), 'a', {}, { subString: 'A', subVersion: 2 })
+  const { filters, machine } = group.sim.broker
+  await group.sim.finish(filters.end(machine.group('g'), 't', filterId(ALL_MESSAGES)))
   const reply = await group.ask(popRequest({ exp: 'A' }))
   expect(reply.fields).toMatchObject({ restNum: '0', startOffsetInfo: '0 0 0', msgOffsetInfo: '0 0 0,2' })
   const [first, second] = recordsOf(reply)

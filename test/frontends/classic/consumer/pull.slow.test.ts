@@ -64,7 +64,7 @@ test('a pull is refused rather than served with a missing, older or invalid filt
 })
 
 test('a pull waits for the heartbeat that announces its subscription version', async () => {
-  const group = await withMessages()
+  const group = await withMessages('none')
   const subVersion = 1_700_000_000_000_000_123n
   const pulling = group.begin(pull({ subVersion }))
   await group.heartbeat(new FakeConnection(), 'a', {}, { subString: 'B', subVersion })

@@ -76,7 +76,7 @@ test.each([
     await receive(headers)
     await announce(headers)
     expect(operations.receives).toMatchObject([{ isSessionless }])
-    expect(contact).toHaveBeenCalledWith('billing', ['orders'], expect.any(String), isSessionless)
+    expect(contact).toHaveBeenCalledWith('billing', ['orders'], expect.any(String), isSessionless, [])
     expect(list()).toHaveLength(1)
   },
 )

@@ -287,7 +287,7 @@ function policyOf({ prng }: Scratch, level: number): PolicyUpdate {
     liteEventsMax: prng.pick([400, 10]),
     paused: prng.chance(0.1),
     retryQueueCount: prng.pick([1, 1, 3]),
-    lossyFilters: prng.chance(0.3),
+    consumeFromMinDisabled: prng.chance(0.3),
     unordered: prng.chance(0.2),
     // The front ends refuse these during an upgrade.
     ...defaultsAboveLevel(GROUP_TAGGED_OPTIONS, level),

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import type { GroupInspection } from '../../../../src/rpc/generated/admin-types.ts'
 import type { Group } from '../member/broker-group.ts'
 import { runServiceSeed } from '../seed.ts'
 import { nameOf } from './brokers.ts'
@@ -318,8 +319,6 @@ describe('a former filter stops holding messages back', () => {
     { scene, topic, first, createGroup, send, drain }: Stage,
     protocol: Consumer['protocol'],
   ) {
-    // A new leader has a time of its own.
-    await scene.rest()
     const consumer = await createGroup('monitor', { protocol, filter: 'even' })
     await scene.consumers.release(consumer, topic, 'odd', async () => undefined)
     await send(first)
@@ -331,34 +330,45 @@ describe('a former filter stops holding messages back', () => {
     return lacking
   }
 
-  test.each([
-    ['pop', 30_000],
-    ['receive', 90_000],
-  ] as const)('after a consumer that uses %s has been silent for %i ms', (protocol, ms) =>
-    play(1, async (stage) => {
-      const lacking = await stall(stage, protocol)
-      await stage.scene.cluster.sleep(ms + SLACK_MS)
-      expect(await lacking()).toBe(0)
-    }),
+  /** The manual's 10 minutes count from the last use, which `stall` has just made. */
+  async function expectEnd({ scene }: Stage, lacking: () => Promise<number>, lateMs = 0): Promise<void> {
+    await scene.skip(540_000)
+    await scene.cluster.sleep(SLACK_MS)
+    expect(await lacking()).toBeGreaterThan(0)
+    await scene.skip(60_000 + lateMs)
+    await scene.cluster.sleep(SLACK_MS)
+    expect(await lacking()).toBe(0)
+  }
+
+  test.each(['receive', 'pop', 'classic'] as const)('10 minutes after its last use by %s', (protocol) =>
+    play(1, async (stage) => expectEnd(stage, await stall(stage, protocol))),
   )
 
-  test('60 s after a leader change', () =>
+  test('at most 30 s later after a leader change', () =>
     play(1, async (stage) => {
       const lacking = await stall(stage, 'receive')
       await stage.first.disturb('crash', async () => undefined)
-      await stage.scene.cluster.sleep(60_000 + SLACK_MS)
-      expect(await lacking()).toBe(0)
+      await expectEnd(stage, lacking, 30_000)
     }))
 
-  test('after the other broker group has been unreachable for 10 minutes', () =>
+  test('at the same time while the other broker group is unreachable', () =>
     play(2, async (stage) => {
-      const { scene, second } = stage
       const lacking = await stall(stage, 'receive')
-      await scene.brokers.partition(second, async () => {
-        await scene.skip(600_000)
-        await scene.cluster.sleep(SLACK_MS)
-        expect(await lacking()).toBe(0)
-      })
+      await stage.scene.brokers.partition(stage.second, () => expectEnd(stage, lacking))
+    }))
+
+  test('in every broker group when an operator ends it, also under a new leader', () =>
+    play(2, async (stage) => {
+      const { topic, first, second } = stage
+      const lacking = await stall(stage, 'receive')
+      const { queues } = await first.rpc<GroupInspection>('Admin', 'InspectGroup', { group: 'monitor' })
+      const awaited = queues
+        .flatMap(({ filterWait }) => filterWait?.filters ?? [])
+        .find((one) => one.isAwaited)
+      const request = { group: 'monitor', topic: topic.name, filterId: awaited?.id }
+      expect(await second.rpc('Admin', 'EndFilter', request)).toMatchObject({ ended: true })
+      await first.disturb('crash', async () => undefined)
+      expect(await lacking()).toBe(0)
     }))
 })
 

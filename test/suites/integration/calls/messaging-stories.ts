@@ -1,5 +1,7 @@
 /** What the calls of MessagingService leave behind. */
 import { expect } from 'vitest'
+import { filterId } from '../../../../src/broker/filter/message-filter.ts'
+import { parseFilter } from '../../../../src/broker/filter/parse-filter.ts'
 import { codecOf } from '../../../../src/rpc/protos.ts'
 import { WAIT } from '../../../../harness/wait.ts'
 import {
@@ -135,6 +137,7 @@ const givenUp: Story = {
     `${ADMIN}/PreviewReset`,
     `${ADMIN}/ReleaseMessage`,
     `${ADMIN}/SkipMessage`,
+    `${ADMIN}/EndFilter`,
     `${ADMIN}/RedriveSelectedDeadLetters`,
   ],
   act: async (calls) => {
@@ -164,6 +167,8 @@ const givenUp: Story = {
     await calls.ask(`${ADMIN}/ReleaseMessage`, { group: 'skipper', topic: 'skipped' })
     expect(bodies(await received(calls, 'skipped', 'skipper'))).toEqual(['skipped'])
     await calls.ask(`${ADMIN}/SkipMessage`, { group: 'skipper', topic: 'skipped', deadLetter: true })
+    const filter = { group: 'skipper', topic: 'skipped', filterId: filterId(parseFilter('tag', '*')) }
+    expect(await calls.ask(`${ADMIN}/EndFilter`, filter)).toMatchObject({ ended: true })
     return async (after) => {
       expect(await after.ask(`${ADMIN}/InspectGroup`, { group: 'skipper' })).toMatchObject({
         lag: 0,

@@ -39,7 +39,7 @@ const ADDRESSES = {
     members/promote members/switch subscriptions/create subscriptions/fence subscriptions/describe subscriptions/update
     storage/previewPurge storage/purge storage/plan storage/compact storage/memberLogs inspectGroup skipMessage
     storage/scanTopic storage/history storage/findOrigins storage/prepareReaders
-    storage/resendRecalls releaseMessage`,
+    storage/resendRecalls releaseMessage endFilter`,
   'method member administrative': `clients/list clients/receivers clients/refusals clients/stack clients/liteTaken
     clients/reconnect`,
   'step leader administrative': `inventory readers backlog record replaceGroups setState forget progress place
