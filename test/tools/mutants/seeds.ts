@@ -4,11 +4,25 @@ import { type Kind, runOne } from '../../sim/runner/campaign.ts'
 import { STARTS } from '../../sim/operator/choices.ts'
 import { Search } from '../../sim/operator/search.ts'
 import { SITE_STARTS } from '../../sim/operator/sites/choices.ts'
-import { DIRECTED } from '../../sim/service/settings.ts'
+import { runServiceSeed } from '../../sim/service/seed.ts'
+import { DIRECTED, drawServiceSettings, type ServiceFault } from '../../sim/service/settings.ts'
 
 /** A seed of the service ring takes minutes on a slow host. */
 const SEED_MS_MAX = 900_000
 const SITE_DEPTH = 5
+
+// These cost a fraction of a whole seed, and so come first. The seed decides between a time limit and a size limit.
+describe('service', () => {
+  test.each<[ServiceFault, number]>([
+    ['restore', 10],
+    ['tableLoss', 8],
+    ['restartWhileParked', 7],
+    ['outage', 6],
+  ])('a minute with only %s holds', { timeout: SEED_MS_MAX }, async (fault, seed) => {
+    const settings = { ...drawServiceSettings(seed), faults: new Set([fault]), faultMs: 60_000, upgradeMs: 0 }
+    expect((await runServiceSeed(settings)).failure ?? 'holds').toBe('holds')
+  })
+})
 
 describe.each<[Kind, number]>([
   ['log', 100],
