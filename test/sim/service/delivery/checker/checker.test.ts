@@ -559,6 +559,11 @@ describe('liveness', () => {
     ],
     ['nothing after a subscription has stopped keeping', '', [...first, keepsNothing('a')]],
     ['nothing after the end of a hold', '', [...first, { type: 'holdEnded' }]],
+    [
+      'no waiting message that only a redriven copy stands for',
+      'm4',
+      [...first, read('b', 'm1', 'deadLettered'), moved('b', 'reset', 'm6'), redriven('b'), read('b', 'm1')],
+    ],
     ['nothing for a reader without commits', '', [...first, read('b', '', 'uncommitted')]],
   ])('retention must delete %s', (_, keys, events) => {
     expect(keysIn(judge([...events, browsed('m1 m2 m3 m4 m5')]).undeleted())).toBe(keys)

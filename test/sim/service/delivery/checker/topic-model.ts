@@ -256,7 +256,9 @@ export class TopicModel {
     if (handling === 'deadLettered') rejected.add(message)
     if (handling === 'deadLettered' && debt?.isKept === true) deadLetters.add(message)
     if (handling !== 'acknowledged' || !subscription.isCurrentIn(message.brokerGroup)) return
-    if (!rejected.has(message)) ended.add(message)
+    // The copy of a dead letter says nothing about the original in its queue.
+    if (rejected.has(message)) return
+    ended.add(message)
     if (keeps && !hasChangedFilter && message.wait === 'possible') message.wait = 'ended'
   }
 
