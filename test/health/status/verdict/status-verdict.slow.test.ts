@@ -307,7 +307,8 @@ describe('advice', () => {
   })
 
   test('every runbook section that advice names exists', () => {
-    const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
+    const read = (path: string): string =>
+      readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8')
     const source = ['group', 'member', 'cluster', 'standby']
       .map((name) => read(`src/health/findings/${name}-declarations.ts`))
       .join()
