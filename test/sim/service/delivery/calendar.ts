@@ -18,6 +18,7 @@ export class Calendar {
   /** The time for which the log has every message, unless its size limit is reached. */
   readonly #logRetentionMs: number
   readonly #sent = new Map<Topic, Dated[]>()
+  readonly #lastAcknowledgedMs = new Map<Topic, number>()
   /** The broker groups whose log may be at its size limit. */
   readonly #crowded = new Set<string>()
 
@@ -28,11 +29,13 @@ export class Calendar {
 
   add(topic: Topic, messages: readonly Dated[]): void {
     this.#sent.getOrInsert(topic, []).push(...messages)
+    this.#lastAcknowledgedMs.set(topic, this.#scene.wallMs)
     this.#advanceIn(topic, 0)
   }
 
+  /** No message of the topic was stored later. */
   lastSentMs(topic: Topic): number {
-    return this.#sent.get(topic)?.at(-1)?.sentMs ?? 0
+    return this.#lastAcknowledgedMs.get(topic) ?? 0
   }
 
   /** The first key of a topic that was sent at or after a time. */
