@@ -28,8 +28,9 @@ export const CONSUME_ACTIVELY = 'CONSUME_ACTIVELY'
 
 const USE_PREFIX = 'filter/'
 const END_PREFIX = 'filter-end/'
-/** A filter that is in use renews its lease every 30 s. */
-const LEASE_MS = FILTER_LIFETIME_MS + 30_000
+/** A filter that is in use renews its lease this often. */
+export const RENEWAL_MS = 30_000
+const LEASE_MS = FILTER_LIFETIME_MS + RENEWAL_MS
 /** Log time and monotonic time drift apart, which must not renew the lease of an inherited filter. */
 const DRIFT_MS = 1_000
 /** Twice the interval at which a subscription records a poll that finds nothing. */

@@ -14,7 +14,7 @@ import { MESSAGE_TYPE_LITE } from '../machine/catalog/topics.ts'
 import type { GroupId, TopicId } from '../machine/commands.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import type { SubscriptionUses } from '../subscription/subscription-uses.ts'
-import { FilterRecord, recordedFilter, type RecordOptions } from './filter-record.ts'
+import { FilterRecord, recordedFilter, type RecordOptions, RENEWAL_MS } from './filter-record.ts'
 import { distinctText, filterId, isNamedBy, isStandIn, type MessageFilter } from './message-filter.ts'
 import {
   exchangeWithPeers,
@@ -39,7 +39,7 @@ export interface GroupFiltersOptions
 export interface FilterCall {
   readonly filters: RunningFilters
   readonly running: RunningFilter
-  /** Set if the call has started its filter. Wait for it before a read. */
+  /** Set if the call has started or revived its filter. Wait for it before a read. */
   readonly settled: Promise<void> | undefined
 }
 
@@ -114,9 +114,15 @@ export class GroupFilters extends LeaderJob {
     const mono = this.#options.clock.mono()
     const known = filters.find(filter)
     const running = known ?? filters.add(filter, mono)
+    // After a long silence, the lease of one of several filters no longer covers a whole lifetime.
+    const isRecorded = known !== undefined && !(filters.areSeveral && silentMs(known, mono) > RENEWAL_MS)
     running.usedMono = mono
     if (clientId !== '') running.clientId = clientId
-    return { filters, running, settled: known ? undefined : this.#started(group, topic, filters, filter) }
+    return {
+      filters,
+      running,
+      settled: isRecorded ? undefined : this.#started(group, topic, filters, filter),
+    }
   }
 
   /** A consumer is too busy to read. That starts no filter, because the consumer may never read. */

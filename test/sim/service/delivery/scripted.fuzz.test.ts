@@ -142,6 +142,19 @@ test('a reset of a classic group ends with its subscription', () =>
     expect(topic.model.of('billing').delivered.size).toBe(4)
   }))
 
+test('a filter that is used again after a pause of the leader survives a crash', () =>
+  play(1, async ({ scene, topic, first, createGroup, send }) => {
+    const { consumers } = scene
+    const billing = await createGroup('billing', { filter: 'odd' })
+    await consumers.release(billing, topic, 'even', async () => undefined)
+    await scene.rest()
+    await consumers.release(billing, topic, 'odd', async () => {
+      await send(first)
+      await first.disturb('crash', async () => undefined)
+      await consumers.poll(billing, topic, first)
+    })
+  }))
+
 describe('a declared start', () => {
   test('is copied by a broker group that was down', () =>
     play(2, async ({ scene, topic, first, second, createGroup, send, drain }) => {
