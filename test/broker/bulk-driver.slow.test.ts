@@ -1,8 +1,9 @@
 import { beforeEach, expect, test } from 'vitest'
 import { logPosition, millis, queueOffset } from '../../src/base/brand.ts'
+import { BrokerError } from '../../src/base/errors.ts'
 import { BULK_STEP_COST_MAX, DEFERRED_DELETES_MAX } from '../../src/base/limits.ts'
 import { Prng } from '../../src/base/prng.ts'
-import { proposeUntilFinished, releaseClientInSteps } from '../../src/broker/bulk-driver.ts'
+import { inBatches, proposeUntilFinished, releaseClientInSteps } from '../../src/broker/bulk-driver.ts'
 import type { Reply } from '../../src/broker/machine/commands.ts'
 import {
   type EncodedCommand,
@@ -125,4 +126,15 @@ test('a floor is proposed until it has passed', async () => {
   const position = logPosition(1_000_000)
   await proposeUntilFinished(log, { type: 'floor', rising: position, position })
   expect([log.rowCounts.length, scene.machine.floor, scene.machine.inFlightInAll]).toEqual([3, position, 0])
+})
+
+test.each([
+  ['refused', 'none'],
+  ['done', 'unknown'],
+])('a call whose only command was %s fails with the outcome %s', async (type, outcome) => {
+  const call = inBatches({ propose: async () => ({ reply: { type } }) }, async (batches) => {
+    await batches.propose(encodeCommand({ type: 'deleteTopic', name: 't' }))
+    throw new BrokerError('BUSY', 'the next batch is refused')
+  })
+  await expect(call).rejects.toMatchObject({ code: 'BUSY', outcome })
 })
