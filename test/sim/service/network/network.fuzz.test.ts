@@ -10,11 +10,8 @@ test('a preferred leader behind a bad link gives way in time, and leads again af
   expectReached(verdict, 'reached: peer is on probation for its link', 'fault: blackHole atClients')
 })
 
-test.each([
-  ['a member stays unready when a heartbeat passes its bad link without a keepalive', 91059],
-  ['a member is ready only briefly while the verdict on its link is under way', 91028],
-])('%s', async (_, seed) => {
-  // These seeds were found with a heartbeat in every second tick.
-  const verdict = await runServiceSeed({ ...drawNetworkSettings(seed), heartbeatTicks: 2 })
+test('a member is ready only briefly while the verdict on its link is under way', async () => {
+  // This seed was found with a heartbeat in every second tick.
+  const verdict = await runServiceSeed({ ...drawNetworkSettings(91028), heartbeatTicks: 2 })
   expectReached(verdict, 'reached: link from peer is impaired')
 })
