@@ -2,7 +2,6 @@
 import { HOUR_MS } from '../settings.ts'
 import type { Scene, Topic } from './scene.ts'
 
-export const DAY_MS = 24 * HOUR_MS
 /** More than the clocks advance between two skips, and than a broker's time for a message differs from ours. */
 const MARGIN_MS = HOUR_MS
 

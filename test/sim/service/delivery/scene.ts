@@ -1,6 +1,7 @@
 /** What all profiles share: the broker groups, the clients, the passing of time, and the one history that they write. */
 import { broken } from '../../../../src/base/assert.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
+import { DAY_MS } from '../../../../src/base/units.ts'
 import type {
   ListSubscriptionsResponse,
   SubscriptionSummary,
@@ -9,7 +10,7 @@ import type { Group } from '../member/broker-group.ts'
 import type { Cluster } from '../member/cluster.ts'
 import { HOUR_MS } from '../settings.ts'
 import { Brokers, nameOf } from './brokers.ts'
-import { Calendar, DAY_MS } from './calendar.ts'
+import { Calendar } from './calendar.ts'
 import { Checker } from './checker/checker.ts'
 import type { Event, Listed } from './checker/history.ts'
 import type { TopicModel } from './checker/topic-model.ts'

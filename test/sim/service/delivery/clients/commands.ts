@@ -3,6 +3,7 @@ import { destinationTopic } from '../../../../../src/base/amqp/destination.ts'
 import { queueGroupName } from '../../../../../src/base/amqp/names.ts'
 import { assert } from '../../../../../src/base/assert.ts'
 import { TOPIC_TYPES } from '../../../../../src/base/attributes/topic.ts'
+import { DAY_MS } from '../../../../../src/base/units.ts'
 import type {
   GroupDescription,
   RedriveDeadLettersResponse,
@@ -17,7 +18,6 @@ import type {
 import type { PurgeTopicResponse } from '../../../../../src/rpc/generated/storage-types.ts'
 import type { Group } from '../../member/broker-group.ts'
 import { type Backup, nameOf } from '../brokers.ts'
-import { DAY_MS } from '../calendar.ts'
 import type { Filter } from '../checker/history.ts'
 import type { Scene, Topic } from '../scene.ts'
 import { startOf } from './consumers.ts'

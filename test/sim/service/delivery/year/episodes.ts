@@ -2,6 +2,7 @@
 import { assert } from '../../../../../src/base/assert.ts'
 import { TOPIC_TYPES } from '../../../../../src/base/attributes/topic.ts'
 import type { Prng } from '../../../../../src/base/prng.ts'
+import { DAY_MS } from '../../../../../src/base/units.ts'
 import type {
   GroupDescription,
   ListForwardsResponse,
@@ -10,7 +11,6 @@ import type {
 import { DISK_BYTES } from '../../member/broker-group.ts'
 import { HOUR_MS } from '../../settings.ts'
 import { nameOf } from '../brokers.ts'
-import { DAY_MS } from '../calendar.ts'
 import type { Outcome, SendOptions } from '../clients/senders.ts'
 import type { Episode } from '../plan.ts'
 import type { Topic } from '../scene.ts'

@@ -1,8 +1,8 @@
 /** The profile in which one broker group keeps messages through a simulated year. */
 import type { Prng } from '../../../../../src/base/prng.ts'
+import { DAY_MS } from '../../../../../src/base/units.ts'
 import { NEWEST_LEVEL } from '../../../../../src/broker/machine/levels.ts'
 import { auditMember } from '../../checks/audit.ts'
-import { DAY_MS } from '../calendar.ts'
 import { EPISODES } from '../plan.ts'
 import type { Scene } from '../scene.ts'
 import { STORIES } from './episodes.ts'
