@@ -94,6 +94,14 @@ test('end-hold shows what a broker group that is down holds back, and releases i
   )
   expect(await json('cluster end-hold broker-b --yes')).toMatchObject({ holds, dryRun: false })
   expect(await json('cluster end-hold broker-b --dry-run')).toMatchObject({ holds: [] })
+  // The next round of retention releases the messages.
+  await vi.waitFor(
+    async () =>
+      expect(await json('topic describe t --broker-groups broker-a')).toMatchObject({
+        summary: { usage: { keptBytes: 0 } },
+      }),
+    SLOW_WAIT,
+  )
 })
 
 test('the broker group that was down adopts the update and the deletions', async () => {
