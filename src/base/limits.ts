@@ -151,12 +151,12 @@ export const SCRUB_PERIOD_MS = 7 * 24 * 3600_000
 /** The size of one scrub read. A larger record is read whole. */
 export const SCRUB_CHUNK_BYTES = 256 * KIB
 export const SCRUB_BYTES_PER_SECOND_MAX = 32 * MIB
+/** Under a size limit, a reader without progress for less than this is never absent, however fast the log turns over. */
+export const ABSENCE_MS_MIN = 3_600_000
 /** How often a leader checks whether the retention floor can rise. */
 export const RETENTION_CHECK_MS = 10_000
 /** The target size of a command that moves messages up. It is small because client commands queue behind it. */
 export const MOVED_BYTES_TARGET = 64 * KIB
-/** Messages in flight or parked that are moved up, about 200 bytes of memory each. */
-export const STRANDED_MAX = 1 << 19
 /** As RocketMQ's fileReservedTime. */
 export const RETENTION_HOURS_DEFAULT = 72
 /** The grace period after an outage, unless the retention time is shorter. */

@@ -51,7 +51,6 @@ import type { DirectoryUsage } from './retention/space/directory-usage.ts'
 import type { DiskGuardState } from './retention/space/disk-guard.ts'
 import type { DiskSpace, GroupDiskSpaceState } from './retention/space/group-disk-space.ts'
 import type { RetainedBudgetState } from './retention/keeping/retained-budget.ts'
-import type { RetentionGrace } from './retention/retention-grace.ts'
 import type { Retention } from './retention/retention.ts'
 import type { SendPacerState } from './retention/space/send-pacer.ts'
 import type { SubscriptionSync } from './subscription/subscription-sync.ts'
@@ -116,7 +115,6 @@ export class Broker {
   readonly subscriptionSync: SubscriptionSync
   readonly directory: DirectoryUsage
   readonly pacer: SendPacerState
-  readonly grace: RetentionGrace
   readonly lite: LiteOperations
   readonly delays: MessageRecall
   readonly room: RetainedBudgetState
@@ -194,7 +192,6 @@ export class Broker {
     this.#timers = delivery.timers
 
     const retention = { ...delivery, ...wireRetention(delivery) }
-    this.grace = retention.grace
     this.retention = retention.retention
     this.directory = retention.directory
     this.subscriptionSync = retention.sync

@@ -142,6 +142,7 @@ const log = section({
 
 const retention = section({
   hours: numberSetting('retention.hours').default(DEFAULTS.retention.hours),
+  hoursMax: numberSetting('retention.hoursMax').optional(),
   bytes: numberSetting('retention.bytes').optional(),
   awayBytes: numberSetting('retention.awayBytes').default(DEFAULTS.retention.awayBytes),
   graceHours: numberSetting('retention.graceHours')

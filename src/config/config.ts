@@ -114,10 +114,12 @@ export interface MessagesConfig {
   readonly delayMsMax: number
 }
 
-/** How long messages are kept. What is in flight or in a dead letter topic is kept beyond. */
+/** How long messages stay. */
 export interface RetentionConfig {
-  /** Whole segments of messages go when all of them are older (RocketMQ: fileReservedTime). */
+  /** Older messages are deleted unless a reader is still owed them (RocketMQ: fileReservedTime). */
   readonly hours: number
+  /** Older messages are deleted, consumed or not, unless their topic keeps them longer. */
+  readonly hoursMax?: number | undefined
   /** The oldest segments go while the log is larger, whatever their age. `undefined`: only time counts. */
   readonly bytes: number | undefined
   /**

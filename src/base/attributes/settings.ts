@@ -51,8 +51,19 @@ export const GROUP_SETTINGS = {
     max: 1_000_000,
     label: { en: 'Retention time', zh: '保留时间' },
     help: {
-      en: 'A segment is deleted when all its messages are older.',
-      zh: '日志段中的所有消息都超过此时间后，该段即被删除。',
+      en: 'Older messages are deleted, unless a reader is still owed them.',
+      zh: '超过此时间的消息会被删除，除非仍有消费者尚未消费。',
+    },
+  },
+  'retention.hoursMax': {
+    ...GROUP,
+    kind: 'hours',
+    min: 1,
+    max: 1_000_000,
+    label: { en: 'Maximum retention time', zh: '最长保留时间' },
+    help: {
+      en: 'Older messages are deleted from the disks, consumed or not, unless their topic keeps them longer.',
+      zh: '超过此时间的消息无论是否已消费，都会从磁盘删除，除非其主题设置了更长的保留。',
     },
   },
   'retention.bytes': {

@@ -18,8 +18,6 @@ const ITEMS_MAX = 1024
 export interface LiteCleanupOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'now' | 'logger'> {
   readonly liveness: ClientLiveness
   readonly space: Pick<GroupDiskSpace, 'isReserveExhausted'>
-  /** The time against which idleness is measured: log time, or 0 during a grace period. */
-  readonly expiryTime: () => Millis
 }
 
 export class LiteCleanup extends LeaderJob {
@@ -79,8 +77,8 @@ export class LiteCleanup extends LeaderJob {
   }
 
   #unused(): QueueNumber[] {
-    const { view, expiryTime } = this.#options
-    const now = expiryTime()
+    const { view } = this.#options
+    const now = this.#options.now()
     const unused: QueueNumber[] = []
     for (const { id } of view.topics()) {
       for (const { queue } of view.liteTopics(id)) if (view.isLiteUnused(queue, now)) unused.push(queue)

@@ -28,12 +28,13 @@ import {
   NEWEST_LEVEL,
   SETTINGS_LEVEL,
   TRACED_REPEATS_LEVEL,
+  OVERDUE_LEVEL,
   SUBSCRIPTIONS_LEVEL,
 } from './levels.ts'
 import { setNameValue } from './names/set-name-value.ts'
 import { changeSettings } from './settings/change-settings.ts'
 import { SETTING_CHANGE } from './settings/settings-codec.ts'
-import { deriveSubscriptions, identifySubscriptions } from './subscription/legacy-upgrade.ts'
+import { deriveProgress, deriveSubscriptions, identifySubscriptions } from './subscription/legacy-upgrade.ts'
 import { clearLossyFilters, keepLossyFilters } from './classic/legacy-upgrade.ts'
 
 export const GENERAL_COMMANDS = {
@@ -50,12 +51,14 @@ export const GENERAL_COMMANDS = {
       const lacksCreations = state.level < CREATIONS_LEVEL
       const lacksLossyFilters = state.level < LOSSY_FILTERS_LEVEL
       const lacksOrder = state.level < MESSAGE_GROUP_ORDER_LEVEL
+      const lacksProgress = state.level < OVERDUE_LEVEL
       state.raiseLevel(command.level)
       if (lacksOrder && state.level >= MESSAGE_GROUP_ORDER_LEVEL) keepUnordered(state)
       if (lacksLossyFilters && state.level >= LOSSY_FILTERS_LEVEL) keepLossyFilters(state)
       if (state.level >= LOSSLESS_FILTERS_LEVEL) clearLossyFilters(state)
       if (lacksSubscriptions && state.level >= SUBSCRIPTIONS_LEVEL) deriveSubscriptions(state)
       if (lacksCreations && state.level >= CREATIONS_LEVEL) identifySubscriptions(state)
+      if (lacksProgress && state.level >= OVERDUE_LEVEL) deriveProgress(state)
       state.mayDangle = true
       return { type: 'done' }
     },

@@ -269,6 +269,11 @@ export const LOSSY_FILTERS_LEVEL = 18
 
 /** The activation clears the attribute `lossyFilters`. */
 export const LOSSLESS_FILTERS_LEVEL = 19
+/**
+ * Subscriptions and MQTT sessions record their progress, and a trim states what it found owed (`retention/overdue`). Durable JMS
+ * subscriptions keep no more than others, and there is no grace period.
+ */
+export const OVERDUE_LEVEL = 19
 /** Every consumer group reads message groups in order, unless it has the attribute `unordered` (`fifo/message-groups.ts`). */
 export const MESSAGE_GROUP_ORDER_LEVEL = 19
 /** Every member takes `namespaces.isolate` from the log. Without isolation, a topic admits only its first namespace. */

@@ -34,7 +34,7 @@ import { Subscriptions } from './subscription/subscriptions.ts'
 import { EndedTransactions } from './transaction/ended-transactions.ts'
 import { Forwards } from './forward/forwards.ts'
 import { LeaseTable } from './lease/leases.ts'
-import { GraceRow, isExpirySuspended } from './retention/grace.ts'
+import { GraceRow, isInGrace } from './retention/legacy-grace.ts'
 import { inFlightMaxOf } from './consume/claims/group-limits.ts'
 import { Groups } from './catalog/groups.ts'
 import { LEGACY_RETENTION } from './retention/legacy.ts'
@@ -181,12 +181,9 @@ export class MachineState {
     return inFlightMaxOf({ capacity: this.inFlightShared, total: this.inFlight, own })
   }
 
-  /** The time against which ages are measured: log time, or 0 during a grace period. */
+  /** The time against which ages are measured: log time, or 0 during the grace period of an older level. */
   get expiryTime(): Millis {
-    const isSuspended =
-      !LEGACY_RETENTION[this.#level]?.omitsGrace &&
-      isExpirySuspended(this.grace, this.timeWithLeader, this.pausedMs)
-    return isSuspended ? (0 as Millis) : this.now
+    return isInGrace(this) ? (0 as Millis) : this.now
   }
 
   /** The format level that the members have agreed on. */

@@ -33,15 +33,15 @@ const TRIMMED_MIN = 128
  */
 const UNSTAMPED_MS_MAX = 60_000
 
-export interface MqttMaintenanceOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'logger'> {
+export interface MqttMaintenanceOptions
+  extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'now' | 'logger'> {
   readonly timeWithLeader: () => number
-  readonly expiryTime: () => number
   /** False while the disks are too full for anything but freeing space. */
   readonly canWrite: () => boolean
 }
 
 export function mqttMaintenanceJob(options: MqttMaintenanceOptions): LeaderJob {
-  const { view, log, timeWithLeader, expiryTime, canWrite, clock, logger } = options
+  const { view, log, timeWithLeader, canWrite, clock, logger } = options
   const { mqtt } = view
   // The offset keeps the start of a period away from the slow round, whose timer can fire a little early.
   const period = (): number => Math.floor((clock.mono() + ROUND_EVERY_MS / 2) / SWEEP_EVERY_MS)
@@ -63,7 +63,7 @@ export function mqttMaintenanceJob(options: MqttMaintenanceOptions): LeaderJob {
     if (period() === sweptPeriod) return
     sweptPeriod = period()
     const expired: Step[] = []
-    const time = expiryTime()
+    const time = options.now()
     for (const { id, fields } of mqtt.held.values()) {
       const { isWill, publishedAt, expiryMs } = fields
       if (!isWill && expiryMs !== undefined && publishedAt + expiryMs < time)

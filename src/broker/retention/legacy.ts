@@ -29,6 +29,12 @@ export class UnreadableSearch {
   }
 }
 
+/** Ends the grace period that an outage starts at an earlier format level, so that the entries of ledgers expire. */
+export async function endGrace({ view, log }: Pick<BrokerContext, 'view' | 'log'>): Promise<void> {
+  const { graceEnd } = view
+  if (graceEnd !== undefined) await log.propose(encodeCommand({ type: 'setGrace', ...graceEnd }))
+}
+
 /** Gives each retention from an earlier format level the kind that it has in effect. `apply` does not know `retention.hours`. */
 export async function recordRetentionKinds(
   { view, log }: Pick<BrokerContext, 'view' | 'log'>,

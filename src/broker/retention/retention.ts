@@ -2,19 +2,18 @@
  * Decides on the leader what has expired, and how far the floor rises: past the segments that exceed the retention time
  * or the retention size. This is RocketMQ's fileReservedTime, decided once for all members.
  *
- * Rule: a message is removed only when the floor's target passes the point at which it entered its queue, or when a
- * retention time expires. Every age is measured against `expiryTime`, so nothing expires during a grace period.
- * Kept messages (`kept-messages.ts`) are moved instead.
+ * Rule: a message is due only when the floor's target passes the point at which it entered its queue, or when a retention
+ * time expires. It is then removed, unless it is kept (`kept-messages.ts`) or overdue (`overdue-messages.ts`).
  */
 import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
 import { PHRASES } from '../../base/health/event-phrases.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { BrokerContext } from '../context.ts'
 import type { RetentionConfig } from '../../config/config.ts'
-import { RETENTION_CHECK_MS, STRANDED_MAX } from '../../base/limits.ts'
+import { ABSENCE_MS_MIN, RETENTION_CHECK_MS } from '../../base/limits.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
-import { recordRetentionKinds, UnreadableSearch } from './legacy.ts'
+import { endGrace, recordRetentionKinds, UnreadableSearch } from './legacy.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
 import type { SubscriptionSync } from '../subscription/subscription-sync.ts'
 import type { SubscriptionUses } from '../subscription/subscription-uses.ts'
@@ -25,7 +24,7 @@ import type { IsBarred } from '../machine/retention/keeping.ts'
 import { KeptBytes } from './keeping/kept-bytes.ts'
 import { KeptMessages } from './keeping/kept-messages.ts'
 import { LeaderJob } from '../leader-job.ts'
-import type { GroupId, QueueNumber, Trim } from '../machine/commands.ts'
+import type { GroupId, QueueNumber, TopicId, Trim } from '../machine/commands.ts'
 import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { positionByTime } from '../query/position-by-time.ts'
@@ -33,10 +32,12 @@ import { LogLimit, type LogLimitOptions } from './space/log-limit.ts'
 import { PageMerger } from './floor/page-merger.ts'
 import { type FloorMark, QueueTrimmer } from './floor/queue-trimmer.ts'
 import { TopicPurge } from './topic-purge.ts'
-import { TransactionMover } from '../transaction/transaction-mover.ts'
+import { OverdueMessages } from './overdue/overdue-messages.ts'
+import { endedTransactions, rollBackEnded } from './overdue/parked-transactions.ts'
+import { planRise, type RisePlan, SPARED_SEGMENT_SHARE } from './overdue/rise-plan.ts'
 import { type PinMover, pinMovers } from './floor/pin-movers.ts'
 import { releaseConsumed } from './keeping/releaser.ts'
-import { isBestEffort } from './retention-kinds.ts'
+import { isBestEffort, rulesOf } from './retention-kinds.ts'
 import type { RefusedOwner } from './keeping/retained-budget.ts'
 import { sharedPauseMs } from '../shared-rounds.ts'
 
@@ -49,18 +50,19 @@ const AGED_SLACK_SHARE = 1 / 100
 const AGED_SLACK_MS_MAX = 600_000
 
 export interface RetentionOptions
-  extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'logger'>,
+  extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now' | 'logger'>,
     Pick<LogLimitOptions, 'directory' | 'copies'> {
   readonly config: RetentionConfig
   readonly retained: RetainedLog
   readonly ledgers: PinMover
-  /** The time against which ages are measured: log time, or 0 during a grace period. */
-  readonly expiryTime: () => Millis
+  readonly timeWithLeader: () => number
   /** Called after the floor has risen, to resume work that waited for it. */
   readonly passed: () => void
   readonly room: () => Promise<DiskRoom>
   /** False while sends are refused for lack of disk space. */
   readonly hasSpace: () => boolean
+  /** As in `GroupDiskSpace`. */
+  readonly missingBytes: () => number
   /** The size of the log's disk. */
   readonly diskBytes: () => number
   readonly isBarred: IsBarred
@@ -77,21 +79,28 @@ export interface Forecast {
   readonly minOffsets: ReadonlyMap<QueueNumber, number>
   /** The end of the messages that each queue would lose behind its unowned range. */
   readonly gapEnds: ReadonlyMap<QueueNumber, number>
+  readonly rolledBackTransactions: number
 }
 
 export class Retention extends LeaderJob {
   readonly purge: TopicPurge
   readonly compaction: Compaction
   readonly kept: KeptMessages
+  readonly overdue: OverdueMessages
   readonly keptBytes: KeptBytes
   readonly limit: LogLimit
   readonly #options: RetentionOptions
   readonly #raiser: FloorRaiser
+  readonly #trimmer: QueueTrimmer
   /** Held by each step of a round, a purge or a compaction. */
   readonly #steps = new Mutex()
   #isCatchingUp = false
   /** The start of the retention time when `#trimAged` last ran. */
   #agedSince = 0
+  /** The position before which `overdue` knows the messages that are due, and the settings for which it does. */
+  #surveyed = { position: 0, rules: '' }
+  /** As in the latest `RisePlan`. */
+  #isExhausted = false
   readonly #unreadable = new UnreadableSearch()
 
   constructor(options: RetentionOptions) {
@@ -108,11 +117,20 @@ export class Retention extends LeaderJob {
     this.purge = new TopicPurge({ ...options, exclusively })
     const kept = new KeptMessages(options)
     this.kept = kept
-    this.keptBytes = new KeptBytes({ ...options, kept, failed: (error) => this.health.failed(error) })
+    const overdue = new OverdueMessages(options)
+    this.overdue = overdue
+    this.#trimmer = new QueueTrimmer({ ...options, kept, overdue })
+    this.keptBytes = new KeptBytes({
+      ...options,
+      kept,
+      overdue,
+      failed: (error) => this.health.failed(error),
+    })
     this.limit = new LogLimit(options, this.keptBytes)
     this.#raiser = new FloorRaiser({
       ...options,
       kept,
+      overdue,
       exclusively,
       movers: pinMovers(options, options.ledgers),
     })
@@ -127,6 +145,9 @@ export class Retention extends LeaderJob {
     this.#isCatchingUp = false
     const mqttLostBefore = view.mqtt.counters.fields.lost
     try {
+      // Another broker group may have a subscription that is owed the messages which came due during an outage.
+      await this.#options.sync.caughtUp()
+      await endGrace(this.#options)
       await this.#steps.run(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
       await this.#unreadable.run(this.#options, this.#raiser.live.late)
       // A failed measurement must not prevent freeing space. The round then uses the previous figures.
@@ -151,12 +172,21 @@ export class Retention extends LeaderJob {
     this.keptBytes.refresh()
   }
 
-  /** Messages in flight or parked that were lost for lack of move budget under this leader, counted per group. */
-  get givenUp(): number {
-    return this.#raiser.givenUp
+  /** Call it after each measurement of the disk. Overdue messages must yield before a fast sender has used the headroom. */
+  diskChecked(): void {
+    const { retained, missingBytes } = this.#options
+    const isLarge = this.overdue.account.bytes > SPARED_SEGMENT_SHARE * retained.span.segmentBytes
+    if (isLarge && this.#isExhausted !== missingBytes() > 0) this.poke()
+  }
+
+  /** Whether the disk is short although no holder can yield, and a topic's progressing holders take at least a segment. */
+  fillsDisk(topicId: TopicId): boolean {
+    const bytes = this.overdue.account.chargedByTopic.get(topicId) ?? 0
+    return this.#isExhausted && bytes >= this.#options.retained.span.segmentBytes
   }
 
   override stop(): void {
+    this.#forgetOverdue()
     this.keptBytes.clear()
     this.#options.uses.clear()
     this.#options.sync.clear()
@@ -164,77 +194,134 @@ export class Retention extends LeaderJob {
   }
 
   /** An instance for a preview, with other settings or another state. It is never started. */
-  under(changes: Partial<Pick<RetentionOptions, 'config' | 'expiryTime' | 'view'>>): Retention {
+  under(changes: Partial<Pick<RetentionOptions, 'config' | 'now' | 'view'>>): Retention {
     return new Retention({ ...this.#options, ...changes })
   }
 
   /** What rounds would delete under `config` at log time `now`. It changes nothing. */
   async forecast(config: RetentionConfig, now: Millis): Promise<Forecast> {
-    const { view, log, retained, reader, logger } = this.#options
-    const other = this.under({ config, expiryTime: () => now })
-    await other.keptBytes.measure()
+    const { view, retained } = this.#options
+    const other = this.under({ config, now: () => now })
     const floor = view.floors.position
-    const position = (await other.#ownTarget(floor)) as LogPosition
-    const bytes = position - Math.max(floor, retained.span.start)
-    const since = millis(Math.max(0, now - other.#retentionMs))
-    const trimmer = new QueueTrimmer(view, log, reader, logger, other.kept)
+    await other.keptBytes.measure()
+    const { target, yielding } = await other.#planRise(floor)
+    const bytes = target - Math.max(floor, retained.span.start)
+    const [trimmer, since] = [other.#trimmer, other.#since]
     let trims: Trim['queues'] = []
-    if (bytes > 0) trims = (await trimmer.plan(await this.#markAt(position), since)).queues
+    if (bytes > 0) trims = await trimmer.plan(await this.#markAt(target), yielding)
     else if (this.#hasCompacted) trims = await trimmer.planCompacted(await this.#markAt(floor), since)
     const aged = await this.#agedMark(since)
-    if (aged !== undefined) trims = [...trims, ...(await trimmer.plan(aged, since)).queues]
+    if (aged !== undefined) trims = [...trims, ...(await trimmer.plan(aged))]
     const ascending = trims.toSorted((one, next) => one.minOffset - next.minOffset)
     const [minOffsets, gapEnds] = [new Map<QueueNumber, number>(), new Map<QueueNumber, number>()]
     for (const { queue, minOffset, asGap = false } of ascending)
       (asGap ? gapEnds : minOffsets).set(queue, minOffset)
-    return { bytes, minOffsets, gapEnds }
+    return { bytes, minOffsets, gapEnds, rolledBackTransactions: endedTransactions(other.#options).length }
+  }
+
+  /** Measures the kept and the overdue messages as a round would. It changes nothing in the log. */
+  async survey(): Promise<void> {
+    await this.#planRise(this.#options.view.floors.position)
+    await this.keptBytes.measure()
   }
 
   async #round(): Promise<void> {
-    const { view, log, reader, logger, expiryTime } = this.#options
-    const since = millis(Math.max(0, expiryTime() - this.#retentionMs))
-    const trimmer = new QueueTrimmer(view, log, reader, logger, this.kept)
-    await this.#steps.run(() => new TransactionMover(view, log, reader).expireParked(since, logger))
+    const { view, now } = this.#options
+    const since = this.#since
+    await this.#steps.run(() => rollBackEnded(this.#options))
     try {
       for (let rise = 0; rise < RISES_MAX; rise++) {
         const oldestEntry = view.lowestPinned('ledgers')
-        await this.#raiseFloor(trimmer, since)
+        await this.#raiseFloor()
         if (oldestEntry >= view.floors.position) break
       }
     } finally {
       // Messages expire even while the floor cannot rise, which reduces the copies that have no room.
       await this.#steps.run(async () => {
-        if (this.#hasCompacted) await trimmer.trimCompacted(await this.#markAt(view.compactedTo), since)
-        await this.#trimAged(trimmer, since)
-        await trimmer.trimTopics(expiryTime())
-        await trimmer.dropPages()
+        if (this.#hasCompacted) await this.#trimmer.trimCompacted(await this.#markAt(view.compactedTo), since)
+        await this.#trimAged(since)
+        await this.#trimmer.trimTopics(now())
+        await this.#trimmer.dropPages()
       })
     }
+    await this.#recordReads()
   }
 
   /** The target can lie beyond an unfinished rise, because expiry reduces the copies for which that rise lacks room. */
-  async #raiseFloor(trimmer: QueueTrimmer, since: Millis): Promise<void> {
-    const { view } = this.#options
+  async #raiseFloor(): Promise<void> {
+    const { view, config } = this.#options
     const { target, expiry } = await this.#steps.run(
       async (): Promise<{ target: LogPosition; expiry?: Expiry }> => {
         const { position: floor, rising } = view.floors
-        const position = await this.#target(rising)
-        if (view.isCompacting && position > rising) await trimmer.trim(await this.#markAt(position), since)
-        if (view.isCompacting) return { target: rising }
+        const plan = await this.#planRise(rising)
+        this.#isExhausted = plan.isExhausted
+        // The log is not retained for a lagging member beyond the hard limit.
+        const floorMin = config.hoursMax === undefined ? rising : plan.byAge
+        const position = this.limit.sparingLagging(plan.target, floorMin) as LogPosition
         if (position <= floor) return { target: floor }
-        const budget = { bytes: this.limit.budgetBytes, count: STRANDED_MAX }
-        return { target: position, expiry: { mark: await this.#markAt(position), since, budget } }
+        const { yielding } = plan
+        const mark = await this.#markAt(position)
+        if (view.isCompacting && position > rising) await this.#trimmer.trim(mark, yielding)
+        return view.isCompacting ? { target: rising } : { target: position, expiry: { mark, yielding } }
       },
     )
     await this.#raiser.raise(target, expiry)
   }
 
+  /** Ignores lagging members. */
+  async #planRise(rising: LogPosition): Promise<RisePlan & { readonly byAge: number }> {
+    const { config, retained, missingBytes } = this.#options
+    const { start, segmentBytes } = retained.span
+    const floor = Math.max(rising, start)
+    const bySize = this.limit.target(floor)
+    const byAge = await this.#targetByAge(floor)
+    const due = Math.max(byAge, bySize)
+    if (this.#surveyed.rules !== rulesOf(config)) this.#forgetOverdue()
+    // What a compaction has moved is not due, although it entered its queue before the floor.
+    if (due > this.#surveyed.position && (due > floor || this.#options.view.compactedTo !== floor)) {
+      await this.#trimmer.plan(await this.#markAt(due))
+      this.#surveyed.position = due
+    }
+    const overdue = await this.overdue.measure(await this.#absentSince(due))
+    const limits = { missingBytes: missingBytes(), budgetBytes: this.limit.budgetBytes }
+    const mayWait = config.hoursMax === undefined
+    return { ...planRise({ floor, byAge, bySize, segmentBytes, ...limits, mayWait, overdue }), byAge }
+  }
+
+  /**
+   * A size limit can make the log shorter than the retention time. The age of the log counts then, or an abandoned reader would
+   * stop the senders for the rest of the retention time.
+   */
+  async #absentSince(due: number): Promise<number> {
+    const { config, now, timeWithLeader } = this.#options
+    const stamp = config.bytes === undefined ? undefined : await this.#stampFrom(due)
+    const logAgeMs = stamp === undefined ? Infinity : Math.max(ABSENCE_MS_MIN, now() - stamp)
+    return timeWithLeader() - Math.min(this.#retentionMs, logAgeMs)
+  }
+
+  #forgetOverdue(): void {
+    this.overdue.clear()
+    this.#surveyed = { position: 0, rules: rulesOf(this.#options.config) }
+    this.#agedSince = 0
+    this.#isExhausted = false
+  }
+
+  /** A pull consumer that stores its own offsets seems to be owed everything, until the log records how far it has pulled. */
+  async #recordReads(): Promise<void> {
+    const { view, uses, hasSpace } = this.#options
+    for (const { holder } of hasSpace() ? this.overdue.account.holdings : []) {
+      const [topic, group] = [view.topicById(holder.topicId), view.group(holder.name)]
+      if (holder.kind === 'subscription' && topic !== undefined && group !== undefined)
+        await uses.recordReads(topic, [group], 'none')
+    }
+  }
+
   /** Trims the expired messages of segments that stay, such as the newest one, which a quiet group never fills. */
-  async #trimAged(trimmer: QueueTrimmer, since: Millis): Promise<void> {
+  async #trimAged(since: Millis): Promise<void> {
     const slackMs = Math.min(AGED_SLACK_MS_MAX, this.#retentionMs * AGED_SLACK_SHARE)
     if (Math.abs(since - this.#agedSince) < slackMs) return
     const mark = await this.#agedMark(since)
-    if (mark !== undefined) await trimmer.trim(mark, since)
+    if (mark !== undefined) await this.#trimmer.trim(mark)
     this.#agedSince = since
   }
 
@@ -251,8 +338,9 @@ export class Retention extends LeaderJob {
     return { position, stampMs: millis(Math.min(since, stampMs)), isByAge: true }
   }
 
-  async #markAt(position: LogPosition): Promise<FloorMark> {
+  async #markAt(at: number): Promise<FloorMark> {
     const { retained, view } = this.#options
+    const position = at as LogPosition
     return { position, stampMs: await earliestStamp(retained.bodiesFrom(position), view) }
   }
 
@@ -286,37 +374,35 @@ export class Retention extends LeaderJob {
     return this.#options.config.hours * HOUR_MS
   }
 
+  /** The start of the retention time. */
+  get #since(): Millis {
+    return millis(Math.max(0, this.#options.now() - this.#retentionMs))
+  }
+
   /** The longest best-effort retention of a topic with messages, and at least the retention of the log. */
   get #bestEffortMs(): number {
-    const { view } = this.#options
+    const { view, config } = this.#options
     let longestMs = this.#retentionMs
-    for (const topic of view.topics())
+    for (const topic of config.hoursMax === undefined ? view.topics() : [])
       if (isBestEffort(topic) && topic.retentionMs > longestMs && view.storedBytes(topic.id) > 0)
         longestMs = topic.retentionMs
     return longestMs
   }
 
-  /** The start of the first retained segment. The newest segment is always retained. */
-  async #target(floor: LogPosition): Promise<LogPosition> {
-    return this.limit.sparingLagging(await this.#ownTarget(floor), floor) as LogPosition
-  }
-
-  /** As `#target`, ignoring lagging members. */
-  async #ownTarget(floor: LogPosition): Promise<number> {
-    const { retained: kept, expiryTime, config, hasSpace, diskBytes } = this.#options
-    const { start, end, segmentBytes } = kept.span
-    const newest = kept.appliedEnd - segmentBytes
-    const bySize = this.limit.target(floor)
+  /** The start of the first segment that the retention time retains. The newest segment is always retained. */
+  async #targetByAge(floor: number): Promise<number> {
+    const { retained, now, config, hasSpace, diskBytes } = this.#options
+    const { end, segmentBytes } = retained.span
+    const newest = retained.appliedEnd - segmentBytes
     // Segments wait for a best-effort retention while there is room. `#trimAged` expires the other topics on time.
     const roomBytes = hasSpace() ? (config.bytes ?? diskBytes() / 2) : 0
     const bestEffortMs = this.#bestEffortMs
     const exceedsRetention = async (position: number): Promise<boolean> => {
-      if (position < bySize) return true
       const stamp = await this.#stampFrom(position + segmentBytes)
       const retentionMs = end - position <= roomBytes ? bestEffortMs : this.#retentionMs
-      return stamp !== undefined && expiryTime() - stamp >= retentionMs
+      return stamp !== undefined && now() - stamp >= retentionMs
     }
-    let target: number = Math.max(floor, start)
+    let target = floor
     while (target < newest && (await exceedsRetention(target))) target += segmentBytes
     return target
   }

@@ -1,7 +1,5 @@
 /** Computes, on the leader, what retention would delete after a change of settings. It runs retention's own rules. */
-import { millis, type Millis } from '../../base/brand.ts'
 import { presentCount, rangesOutside } from '../../base/gaps.ts'
-import { HOUR_MS } from '../../base/units.ts'
 import type { Broker } from '../broker.ts'
 import { allReaders, owedByQueue } from '../groups/backlog.ts'
 import { owedBelow } from '../machine/mqtt/backlog.ts'
@@ -23,27 +21,20 @@ export interface Deletion {
 
 const NOTHING: Deletion = { deletedBytes: 0, deletedMessages: 0, unread: [], rolledBackTransactions: 0 }
 
-/**
- * Nothing, unless `next` deletes more than the settings in effect do. During a grace period, the result is what is
- * deleted when that ends.
- */
+/** Nothing, unless `next` deletes more than the settings in effect do. */
 export async function previewDeletion(
-  broker: Pick<Broker, 'machine' | 'settings' | 'retention' | 'grace' | 'now'>,
+  broker: Pick<Broker, 'machine' | 'settings' | 'retention' | 'now'>,
   next: GroupSettings,
 ): Promise<Deletion> {
-  const { machine: view, settings, retention, grace } = broker
-  const isGraceCut = next.value('retention.graceHours') * HOUR_MS < grace.remainingMs
-  const isShorter = next.retention.hours < settings.retention.hours
-  const isSmaller = (next.retention.bytes ?? Infinity) < (settings.retention.bytes ?? Infinity)
-  if (!isGraceCut && !isShorter && !isSmaller) return NOTHING
+  const { machine: view, settings, retention } = broker
+  const isLower = (['hours', 'hoursMax', 'bytes'] as const).some(
+    (key) => (next.retention[key] ?? Infinity) < (settings.retention[key] ?? Infinity),
+  )
+  if (!isLower) return NOTHING
   const now = broker.now()
-  const baseline = isGraceCut ? millis(0) : now
-  const since = (of: GroupSettings, time: Millis): number => time - of.retention.hours * HOUR_MS
-  const rolledBackTransactions = [...view.transactions()].filter(
-    ({ parked, dueAt }) => parked && dueAt >= since(settings, baseline) && dueAt < since(next, now),
-  ).length
-  const before = await retention.forecast(settings.retention, baseline)
+  const before = await retention.forecast(settings.retention, now)
   const after = await retention.forecast(next.retention, now)
+  const rolledBackTransactions = Math.max(0, after.rolledBackTransactions - before.rolledBackTransactions)
   const trimsMore = (['minOffsets', 'gapEnds'] as const).some((ends) =>
     [...after[ends]].some(([queue, end]) => end > (before[ends].get(queue) ?? 0)),
   )

@@ -40,16 +40,18 @@ export interface GroupConfig
   readonly amqp?: Pick<AmqpConfig, 'autoCreateTopics'> | undefined
 }
 
-/** A flag is 0 or 1. Only the retention size can be unlimited. */
+/** A flag is 0 or 1. Only the retention size and the maximum retention time can be unlimited. */
 type Values = {
-  readonly [Key in GroupSettingKey]: Key extends 'retention.bytes' ? number | undefined : number
+  readonly [Key in GroupSettingKey]: Key extends 'retention.bytes' | 'retention.hoursMax'
+    ? number | undefined
+    : number
 }
 
 type SettingsView = Pick<MachineView, 'setting' | 'settingsVersion' | 'level'>
 
 /** Values change as entries are applied, so a caller reads one where it uses it. */
 export class GroupSettings {
-  /** Its properties follow the settings. */
+  /** Its properties follow the settings. Rule: hours <= hoursMax. */
   readonly retention: RetentionConfig = retentionOf(this)
   readonly #configured: GroupConfig
   readonly #view: SettingsView
@@ -167,6 +169,7 @@ function valuesOf(
   const isolates = stored('namespaces.isolate') ?? Number(config.namespaces?.isolate ?? isolatesByDefault)
   return {
     'retention.hours': hours,
+    'retention.hoursMax': stored('retention.hoursMax') ?? retention.hoursMax,
     'retention.bytes': stored('retention.bytes') ?? retention.bytes,
     'retention.awayBytes': stored('retention.awayBytes') ?? retention.awayBytes,
     'retention.graceHours':
@@ -199,7 +202,10 @@ function valuesOf(
 function retentionOf(settings: GroupSettings): RetentionConfig {
   return {
     get hours() {
-      return settings.value('retention.hours')
+      return Math.min(settings.value('retention.hours'), settings.value('retention.hoursMax') ?? Infinity)
+    },
+    get hoursMax() {
+      return settings.value('retention.hoursMax')
     },
     get bytes() {
       return settings.value('retention.bytes')

@@ -14,7 +14,7 @@ import type { QueueView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Keepers } from '../retention/keeping/keepers.ts'
 import type { KeptMessages } from '../retention/keeping/kept-messages.ts'
-import { retentionKindOf } from '../retention/retention-kinds.ts'
+import { retentionKindOf, rulesOf } from '../retention/retention-kinds.ts'
 import type { QuotaOwner } from '../retention/keeping/quota-account.ts'
 
 /** The attributes of a topic that decide what it keeps. An absent one stays as it is. */
@@ -51,13 +51,13 @@ export async function previewKeeping(
   change?: TopicKeeping,
 ): Promise<KeepingEffect[]> {
   const { machine, retention, room, settings, diskGuard } = broker
-  const { hours, bytes } = settings.retention
-  if (change === undefined && next.hours === hours && next.bytes === bytes) return []
+  if (change === undefined && rulesOf(next) === rulesOf(settings.retention)) return []
   const view = change === undefined ? machine : withTopic(machine, change, next.hours * HOUR_MS)
   const counts = await countMessages(broker, view, next)
-  const { keptBytes } = retention.under({ view, config: next })
+  const other = retention.under({ view, config: next })
+  const { keptBytes } = other
   await retention.keptBytes.measure()
-  await keptBytes.measure()
+  await other.survey()
   const { account } = room
   const overruns = account.forecast(keptBytes.byTopic, (next.bytes ?? diskGuard.totalBytes) / 2)
   const worse = new Map([...overruns].filter(([owner, size]) => size > (account.overruns.get(owner) ?? 0)))
@@ -74,7 +74,6 @@ export async function previewKeeping(
   }))
 }
 
-/** During a grace period, the counts are those that follow when it ends. */
 async function countMessages(
   broker: Parts,
   view: MachineView,
@@ -82,8 +81,8 @@ async function countMessages(
 ): Promise<Map<TopicId, MessageCounts>> {
   const { machine, retention } = broker
   const now = broker.now()
-  const before = retention.under({ expiryTime: () => now }).kept
-  const after = retention.under({ expiryTime: () => now, view, config }).kept
+  const before = retention.under({ now: () => now }).kept
+  const after = retention.under({ now: () => now, view, config }).kept
   const [keepersBefore, keepersAfter] = [before.keepers(), after.keepers()]
   const readersOf = allReaders(machine)
   const counts = new Map<TopicId, MessageCounts>()

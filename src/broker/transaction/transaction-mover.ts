@@ -2,10 +2,9 @@
  * Re-appends half messages that are too far back in the log: below a rising floor, or so far behind the end of the log that
  * `apply` answers their commit with `tooFar`.
  */
-import type { LogPosition, Millis } from '../../base/brand.ts'
+import type { LogPosition } from '../../base/brand.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
-import type { Logger } from '../../base/ports.ts'
-import { encodeCommand, encodeTransactionId } from '../machine/index.ts'
+import { encodeCommand } from '../machine/index.ts'
 import type { MovedHalf, TransactionNumber } from '../machine/transaction/transaction-commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TransactionView } from '../machine/view.ts'
@@ -46,18 +45,6 @@ export class TransactionMover {
       bytes = 0
     }
     if (items.length > 0) await this.#propose(items)
-  }
-
-  /** Rolls back transactions that were parked before `before`, and so stayed unresolved for the retention time. */
-  async expireParked(before: Millis, logger: Logger): Promise<void> {
-    const old = [...this.#view.transactions()].filter(({ parked, dueAt }) => parked && dueAt < before)
-    for (const { transaction, topicId } of old) {
-      const transactionId = encodeTransactionId({ topicId, transaction })
-      logger.warn({ transactionId }, 'parked transaction rolled back: it is older than the retention time')
-      await this.#log.propose(
-        encodeCommand({ type: 'endTransaction', transaction, topicId, resolution: 'rollback' }),
-      )
-    }
   }
 
   async #read({ transaction, position, size, tagHash }: TransactionView): Promise<MovedHalf> {

@@ -134,14 +134,14 @@ function wireFences({ options, context, jobs, time }: Earlier): OffsetFences {
 
 /** Adds the leader's maintenance jobs. Returns the jobs that other parts consult. */
 function addMaintenance(parts: Earlier): Pick<OperationParts, 'activation' | 'checker'> {
-  const { options, context, jobs, settings, liveness, admission, grace, groupSpace: space } = parts
+  const { options, context, jobs, settings, liveness, admission, groupSpace: space } = parts
   const { relay, firstUser = () => undefined } = options
   const checker = jobs.add('leader', new TransactionChecker({ ...context, settings, relay, space }))
-  jobs.add('leader', new LiteCleanup({ ...context, liveness, space, expiryTime: () => grace.expiryTime() }))
+  jobs.add('leader', new LiteCleanup({ ...context, liveness, space }))
   jobs.add('leader', new Forwarder({ ...context, admission }))
   jobs.add('leader', new BulkDriver(context))
-  const times = { expiryTime: () => grace.expiryTime(), timeWithLeader: () => parts.time.timeWithLeader() }
-  jobs.add('leader', ledgerSweeperJob({ ...context, ...times, ledgers: options.ledgers }))
+  const timeWithLeader = (): number => parts.time.timeWithLeader()
+  jobs.add('leader', ledgerSweeperJob({ ...context, timeWithLeader, ledgers: options.ledgers }))
   const activation = jobs.add('leader', new Activation({ ...context, settings, levels: options.peerLevels }))
   jobs.add('leader', new UserMaintenance({ ...context, firstUser }))
   return { activation, checker }

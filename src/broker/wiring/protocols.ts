@@ -1,5 +1,4 @@
 /** Builds the leader's side of deduplication, leases, MQTT, AMQP and the classic protocol. */
-import type { Millis } from '../../base/brand.ts'
 import { AmqpLeader } from '../amqp/amqp-leader.ts'
 import { amqpMaintenanceJob } from '../amqp/amqp-maintenance.ts'
 import { amqpReads } from '../amqp/amqp-reads.ts'
@@ -54,7 +53,7 @@ interface ExpiryInputs {
 export function wireProtocols(
   foundation: Foundation,
   { filters, limits, protocols }: Delivery,
-  { admission, grace, retentionBytes }: RetentionParts,
+  { admission, retentionBytes }: RetentionParts,
   { delays, fences, names, operations, queueReads, resets }: OperationParts,
 ): Protocols {
   const expiry: ExpiryInputs = {
@@ -62,7 +61,7 @@ export function wireProtocols(
     canWrite: () => !foundation.groupSpace.isReserveExhausted,
   }
   const { repeats, deduplicator, leases } = wireLeased(foundation, expiry)
-  addHolderJobs(foundation, expiry, grace)
+  addHolderJobs(foundation, expiry)
   const mqtt = wireMqtt(foundation, { admission, repeats })
   const amqp = wireAmqp(foundation, { admission, deduplicator, limits, names, repeats, retentionBytes })
   const classic = wireClassic(foundation, expiry, {
@@ -93,10 +92,8 @@ function wireLeased({ context, jobs, log }: Foundation, { timeWithLeader, canWri
 function addHolderJobs(
   { context, jobs, options }: Foundation,
   { timeWithLeader, canWrite }: ExpiryInputs,
-  grace: RetentionParts['grace'],
 ): void {
-  const expiryTime = (): Millis => grace.expiryTime()
-  const mqttJob = jobs.add('leader', mqttMaintenanceJob({ ...context, timeWithLeader, expiryTime, canWrite }))
+  const mqttJob = jobs.add('leader', mqttMaintenanceJob({ ...context, timeWithLeader, canWrite }))
   const amqpJob = jobs.add('leader', amqpMaintenanceJob({ ...context, timeWithLeader }))
   const revoked = (): void => {
     mqttJob.poke()

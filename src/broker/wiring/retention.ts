@@ -3,7 +3,6 @@ import { EntryMover } from '../ledger/entry-mover.ts'
 import { CopyAccount } from '../retention/floor/copy-account.ts'
 import { DirectoryUsage } from '../retention/space/directory-usage.ts'
 import { RetainedBudget } from '../retention/keeping/retained-budget.ts'
-import { RetentionGrace } from '../retention/retention-grace.ts'
 import { Retention } from '../retention/retention.ts'
 import { SendPacer } from '../retention/space/send-pacer.ts'
 import { SubscriptionSync } from '../subscription/subscription-sync.ts'
@@ -16,7 +15,6 @@ const FILLING_QUOTA_SHARE = 1 / 4
 
 export interface RetentionParts {
   readonly sync: SubscriptionSync
-  readonly grace: RetentionGrace
   readonly retention: Retention
   readonly directory: DirectoryUsage
   readonly pacer: SendPacer
@@ -29,15 +27,6 @@ export interface RetentionParts {
 export function wireRetention(parts: Foundation & Delivery): RetentionParts {
   const { options, context, log, jobs, settings, time, groupSpace } = parts
   const config = settings.retention
-  const grace = jobs.add(
-    'leader',
-    new RetentionGrace({
-      ...context,
-      config,
-      pausedMs: () => time.pausedMs,
-      setBackMs: () => time.setBackMs,
-    }),
-  )
   const isIndexRebuilding = (): boolean => options.host.isIndexRebuilding?.() ?? false
   const directory = jobs.add(
     'member',
@@ -64,14 +53,16 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
       refusedOwners: () => room.refused(),
       copies: new CopyAccount(),
       ledgers: new EntryMover({ view: options.ledgers, log, clock: context.clock }),
-      expiryTime: () => grace.expiryTime(),
+      timeWithLeader: () => time.timeWithLeader(),
       passed: () => parts.deadlines.poke(),
       room: () => groupSpace.room(),
       isBarred: (user, topic) => options.host.isBarred(user, topic),
       diskBytes: () => parts.diskGuard.totalBytes,
       hasSpace: () => groupSpace.hasSpace,
+      missingBytes: () => groupSpace.missingBytes,
     }),
   )
+  parts.diskGuard.onChecked(() => retention.diskChecked())
   const pacer = jobs.add(
     'leader',
     new SendPacer({
@@ -87,7 +78,8 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
     context.view,
     () => retentionBytes() / 2,
     retention.keptBytes,
+    (topicId) => retention.fillsDisk(topicId),
   )
   const admission = new Admission({ space: groupSpace, pacer, budget: room, memory: options.memory, time })
-  return { sync, grace, retention, directory, pacer, room, admission, retentionBytes }
+  return { sync, retention, directory, pacer, room, admission, retentionBytes }
 }

@@ -1,9 +1,9 @@
 /** Sentences about retention for `status` and `group describe`. */
 import type { RetentionLosses, RetentionStatus } from '../../rpc/generated/admin-types.ts'
-import { countText, durationText, listText } from '../../ops/format.ts'
+import { countText, listText } from '../../ops/format.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 
-/** The grace period and the losses, if any. Neither changes the verdict: the broker group works as configured. */
+/** The losses, if any. They do not change the verdict: the broker group works as configured. */
 export function retentionLines(status: RetentionStatus | null): string[] {
   if (status === null) return []
   const lines = lossLines(status.losses)
@@ -14,12 +14,6 @@ export function retentionLines(status: RetentionStatus | null): string[] {
     const latest = new Date(status.mqttLostAtMs).toISOString()
     lines.push(
       `Retention removed ${countText(status.mqttLost, 'undelivered MQTT message')}, most recently at ${latest}. See: ${cliCommand()} mqtt session list --lost`,
-    )
-  }
-  if (status.graceRemainingMs > 0) {
-    const remaining = durationText(Math.max(1_000, status.graceRemainingMs))
-    lines.push(
-      `Deletion by age is suspended after an outage and resumes in ${remaining} (retention.graceHours). Consume old messages before then.`,
     )
   }
   return lines

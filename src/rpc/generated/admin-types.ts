@@ -396,8 +396,6 @@ export interface NameServerFailure {
 }
 
 export interface RetentionStatus {
-  /** How long deletion by age is still suspended after an outage; 0 when it is not. Exact on the leader. */
-  readonly graceRemainingMs: number
   /** Of all consumer groups, deleted ones included. */
   readonly losses: RetentionLosses | null
   /** Up to five consumer groups with the most recent losses, the latest first. */

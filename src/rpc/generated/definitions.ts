@@ -164,7 +164,7 @@ export const TYPE_DEFINITIONS: Readonly<Record<string, string>> = {
   'dledger.v1.ConsumerGroupSummary': `[{"fields":{"name":["string",1],"digest":["string",2]}}]`,
   'dledger.v1.RecordedMember': `[{"fields":{"id":["uint32",1],"clientEndpoint":["string",2]}}]`,
   'dledger.v1.NameServerFailure': `[{"fields":{"address":["string",1],"error":["string",2],"code":["string",3,"optional"]}}]`,
-  'dledger.v1.RetentionStatus': `[{"fields":{"graceRemainingMs":["uint64",1],"losses":["RetentionLosses",2],"groups":["string",3,{"rule":"repeated"}],"mqttLost":["uint64",335],"mqttLostAtMs":["uint64",336],"quotaRefusals":["QuotaRefusal",350,{"rule":"repeated"}]}},"dledger.v1.RetentionLosses","dledger.v1.QuotaRefusal"]`,
+  'dledger.v1.RetentionStatus': `[{"reserved":[[1,1]],"fields":{"losses":["RetentionLosses",2],"groups":["string",3,{"rule":"repeated"}],"mqttLost":["uint64",335],"mqttLostAtMs":["uint64",336],"quotaRefusals":["QuotaRefusal",350,{"rule":"repeated"}]}},"dledger.v1.RetentionLosses","dledger.v1.QuotaRefusal"]`,
   'dledger.v1.QuotaRefusal': `[{"fields":{"owner":["string",1],"topic":["string",2,"optional"],"slowestGroup":["string",3,"optional"],"keptBytes":["uint64",4],"overrunBytes":["uint64",5],"quotaBytes":["uint64",6]}}]`,
   'dledger.v1.RetentionLosses': `[{"fields":{"undelivered":["uint64",1],"unacknowledged":["uint64",2],"deadLetters":["uint64",3],"lastAtMs":["uint64",4]}}]`,
   'dledger.v1.LogCondition': `[{"fields":{"inDoubt":["bool",1],"damagedRecords":["uint64",2],"repairedRecords":["uint64",3],"openRecords":["uint64",4],"scrubPasses":["uint64",5],"scrubbedBytes":["uint64",6],"retainedBytes":["uint64",7]}}]`,

@@ -98,6 +98,7 @@ log:
   catchUpBytesPerSecond: true
 retention:
   hours: true
+  hoursMax: true
   bytes: true
   awayBytes: true
   graceHours: true

@@ -13,6 +13,7 @@ import type { Group } from '../catalog/groups.ts'
 import { LEGACY_CLAIMS } from './legacy.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import type { MachineState } from '../state.ts'
+import { markProgress } from '../subscription/progress.ts'
 import { NO_FILTER, isSameFilterText } from '../subscription/subscription-commands.ts'
 import { Consumer } from './consumer.ts'
 import type { EndReason } from './ended-counts.ts'
@@ -35,6 +36,7 @@ export function endMessages(
     if (state.changedPositions[state.changedPositions.length - 1] !== owner)
       state.changedPositions.push(owner)
     if (outcome === 'filtered' && count > 0) checkRecordedFilter(state, owner)
+    if (isProgress(outcome, count)) markProgress(state, owner.group, owner.queue.topicId)
   }
   if (count === 0 || outcome === 'requeued' || LEGACY_CLAIMS[state.level]?.omitsBalance) return
   const { ended } = owner instanceof Consumer ? owner.group : owner
@@ -85,8 +87,14 @@ export function endUnread(
   outcome: Outcome,
 ): void {
   const start = firstUnread(group, queue)
-  if (start !== undefined && start < end)
-    endMessages(state, group, outcome, countOutside(queue.gaps, start, end))
+  if (start === undefined || start >= end) return
+  const count = countOutside(queue.gaps, start, end)
+  endMessages(state, group, outcome, count)
+  if (isProgress(outcome, count)) markProgress(state, group, queue.topicId)
+}
+
+function isProgress(outcome: Outcome, count: number): boolean {
+  return count > 0 && (outcome === 'acknowledged' || outcome === 'filtered')
 }
 
 /**

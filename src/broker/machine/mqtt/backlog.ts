@@ -4,15 +4,23 @@ import type { Filter, Share, Subscription } from './mqtt-rows.ts'
 /** The first offset of a filter's queue that is still needed. The result never decreases. */
 export function neededFrom({ queue, subscriptions, shares }: Filter): number {
   let first: number = queue.nextOffset
-  for (const one of subscriptions) {
-    const resumesAtEnd = one.fields.options.qos === 0 && one.session.fields.connection === 0
-    first = Math.min(first, resumesAtEnd ? first : one.fields.offset, ...unacknowledgedOf(one))
-  }
-  for (const { fields, members } of shares) {
-    first = Math.min(first, fields.returned[0] ?? fields.cursor)
-    for (const member of members) first = Math.min(first, ...member.fields.assigned)
-  }
+  for (const one of subscriptions) first = Math.min(first, neededBySubscription(one))
+  for (const share of shares) first = Math.min(first, neededByShare(share))
   return first
+}
+
+/** Infinite if the subscription needs nothing: at QoS 0, an offline session resumes at the end of the queue. */
+export function neededBySubscription(subscription: Subscription): number {
+  const { fields, session } = subscription
+  const resumesAtEnd = fields.options.qos === 0 && session.fields.connection === 0
+  return Math.min(resumesAtEnd ? Infinity : fields.offset, ...unacknowledgedOf(subscription))
+}
+
+export function neededByShare({ fields, members }: Share): number {
+  return members.reduce(
+    (first, member) => Math.min(first, ...member.fields.assigned),
+    fields.returned[0] ?? fields.cursor,
+  )
 }
 
 /**

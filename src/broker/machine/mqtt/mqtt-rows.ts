@@ -156,36 +156,53 @@ export interface SessionFields {
   lost: number
   /** The user may not publish the will at present. */
   isWillDenied: boolean
+  /** When the client last finished a message (`subscription/progress.ts`); `undefined` in a row from an older level. */
+  progressedAt: number | undefined
+}
+
+const SESSION_FIELDS = {
+  clientId: TEXT,
+  user: TEXT,
+  address: TEXT,
+  version: NUMBER,
+  connection: NUMBER,
+  holder: NUMBER,
+  eviction: choice(EVICTIONS),
+  changedAt: NUMBER,
+  expiryMs: NUMBER,
+  willDelayMs: NUMBER,
+  will: NUMBER,
+  offlineSince: NUMBER,
+  receipts: converted<SessionFields['receipts'], readonly Receipt[]>(
+    list(RECEIPT),
+    (map) => [...map],
+    (all) => new Map(all),
+  ),
+  deliveries: converted<Map<number, Delivery>, readonly Delivery[]>(
+    list(DELIVERY),
+    (map) => [...map.values()],
+    (all) => new Map(all.map((one) => [one.packetId, one])),
+  ),
+  lost: NUMBER,
 }
 
 export const SESSIONS: NumberedTable<SessionFields> = {
   number: TABLE_MQTT_SESSION,
   layout: struct<SessionFields>({
-    clientId: TEXT,
-    user: TEXT,
-    address: TEXT,
-    version: NUMBER,
-    connection: NUMBER,
-    holder: NUMBER,
-    eviction: choice(EVICTIONS),
-    changedAt: NUMBER,
-    expiryMs: NUMBER,
-    willDelayMs: NUMBER,
-    will: NUMBER,
-    offlineSince: NUMBER,
-    receipts: converted<SessionFields['receipts'], readonly Receipt[]>(
-      list(RECEIPT),
-      (map) => [...map],
-      (all) => new Map(all),
-    ),
-    deliveries: converted<Map<number, Delivery>, readonly Delivery[]>(
-      list(DELIVERY),
-      (map) => [...map.values()],
-      (all) => new Map(all.map((one) => [one.packetId, one])),
-    ),
-    lost: NUMBER,
+    ...SESSION_FIELDS,
     isWillDenied: TRAILING_FLAG,
+    progressedAt: implied(undefined),
   }),
+  later: [
+    {
+      layout: struct<SessionFields>({
+        ...SESSION_FIELDS,
+        isWillDenied: FLAG,
+        progressedAt: optional(NUMBER),
+      }),
+      isNeeded: ({ progressedAt }) => progressedAt !== undefined,
+    },
+  ],
 }
 
 export class Session extends NumberedRow<SessionFields> {

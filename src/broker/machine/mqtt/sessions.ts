@@ -3,7 +3,9 @@ import { assert } from '../../../base/assert.ts'
 import { overShare } from '../../../base/access/fair-share.ts'
 import { MQTT_SESSIONS_MAX, MQTT_STEP_SUBSCRIPTIONS_MAX } from '../../../base/mqtt/mqtt-limits.ts'
 import { chargedOwner } from '../lease/owners.ts'
+import { LEGACY_RETENTION } from '../retention/legacy.ts'
 import type { MachineState } from '../state.ts'
+import { NEVER } from '../subscription/progress.ts'
 import { type Eviction, type Holder, Session, SESSIONS, type Subscription } from './mqtt-rows.ts'
 import {
   type Close,
@@ -174,6 +176,7 @@ function createSession(state: MachineState, clientId: string): Session {
     deliveries: new Map(),
     lost: 0,
     isWillDenied: false,
+    progressedAt: LEGACY_RETENTION[state.level]?.omitsProgress ? undefined : NEVER,
   })
   state.mqtt.addSession(session)
   return session

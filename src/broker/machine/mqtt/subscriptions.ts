@@ -25,6 +25,7 @@ import { MQTT_LARGE_SESSIONS_LEVEL, MQTT_UNFINISHED_LIMIT_LEVEL } from '../level
 import type { Queue } from '../queue/consume-queue.ts'
 import { addLightQueue, removeLightQueue } from '../queue/light-queue-lifecycle.ts'
 import type { MachineState } from '../state.ts'
+import { NEVER, nextProgress } from '../subscription/progress.ts'
 import { owedToShare, owedToSubscription } from './backlog.ts'
 import { Filter, listBytesOf, type Session, Share, Subscription } from './mqtt-rows.ts'
 import {
@@ -108,15 +109,24 @@ export function progress(state: MachineState, session: Session, operation: Progr
   state.mqtt.deliveries += deliveries.size
   assert(deliveries.size <= unfinishedMaxAt(state.level), 'the deliveries of a session are limited')
   if (operation.finished.length + operation.deliveries.length > 0) state.rows.touch(session)
+  // The messages that a cursor passes are finished, unless they become deliveries.
+  let finished = operation.finished.length - operation.deliveries.length
   for (const cursor of operation.cursors) {
     const subscription = state.mqtt.subscriptions.get(cursor.subscription)
     if (subscription?.session !== session) continue
     const { fields } = subscription
-    fields.offset = Math.max(fields.offset, Math.min(cursor.offset, subscription.feedEnd))
+    const before = fields.offset
+    fields.offset = Math.max(before, Math.min(cursor.offset, subscription.feedEnd))
+    finished += fields.offset - before
     assert(fields.offset <= subscription.feedEnd, 'a cursor stays in its feed')
     // A cursor with a different `retainedEnd` reports on an earlier SUBSCRIBE, so its retained range is ignored.
     if (cursor.retainedEnd === fields.retainedEnd) fields.retainedStart = cursor.retainedStart
     state.rows.touch(subscription)
+  }
+  const progressedAt = finished > 0 ? nextProgress(state, session.fields.progressedAt ?? NEVER) : undefined
+  if (progressedAt !== undefined) {
+    session.fields.progressedAt = progressedAt
+    state.rows.touch(session)
   }
   for (const subscription of session.members) settleAssigned(state, subscription)
   return DONE

@@ -140,7 +140,7 @@ export function trim(state: MachineState, command: Trim): Reply {
   for (const item of command.queues) {
     const { queue: number, ended } = item
     const queue = state.topics.queues.get(number)
-    if (queue === undefined) continue
+    if (queue === undefined || check.isOutdated(queue, item)) continue
     if (item.asGap === true) {
       const end = Math.min(item.minOffset, check.gapEnd(queue, item))
       const expiredFrom = ended?.reason === 'expired' ? ended.from : end

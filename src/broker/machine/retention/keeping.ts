@@ -30,7 +30,7 @@ export interface KeepingReaders {
   readonly payer: TopicId
   readonly groups: readonly GroupView[]
   readonly forwards: readonly ForwardView[]
-  /** Whether the topic keeps messages for every group, including a new one. False if only durable subscriptions keep them. */
+  /** Whether the topic keeps messages for every group, including a new one. False if only the durable subscriptions of an older level do. */
   readonly isForAll: boolean
 }
 
@@ -78,14 +78,15 @@ export class Keeping {
   readonly #view: KeepingView
   readonly #isBarred: IsBarred
   readonly #found = new Map<TopicId, KeepingReaders | undefined>()
-  readonly #hasDurable: boolean
+  readonly #keepsForDurable: boolean
   readonly #readers: Readers
 
   constructor(view: KeepingView, isBarred: IsBarred) {
     this.#view = view
     this.#isBarred = isBarred
     this.#readers = LEGACY_RETENTION[view.level]?.readers?.(view) ?? subscribers(view)
-    this.#hasDurable = view.amqp.byGroup.size > 0
+    this.#keepsForDurable =
+      LEGACY_RETENTION[view.level]?.keepsForDurable === true && view.amqp.byGroup.size > 0
   }
 
   /** `undefined` unless the topic keeps unconsumed messages. */
@@ -99,11 +100,11 @@ export class Keeping {
     return this.#readers.groupsOf(topic).filter((group) => !this.#isBarredWildcard(group, topic.id))
   }
 
-  /** A retention time that the operator has set ends the keeping that only clients have asked for. */
+  /** A retention time that the operator has set on a dead letter or retry topic ends its keeping. */
   #find(topic: TopicView): KeepingReaders | undefined {
     if (LEGACY_RETENTION[this.#view.level]?.omitsKeeping) return undefined
     const source = this.#sourceOf(topic)
-    if (!topic.keepUnconsumed && source === undefined && !this.#hasDurable) return undefined
+    if (!topic.keepUnconsumed && source === undefined && !this.#keepsForDurable) return undefined
     const payer = source ?? topic.id
     const groups = this.groupsOf(topic)
     const forwards = [...this.#view.forwards()].filter(({ from }) => from === topic.id)
@@ -128,7 +129,7 @@ export class Keeping {
   }
 
   #isDurable({ id }: GroupView): boolean {
-    return this.#view.amqp.byGroup.get(id)?.fields.keepsUnconsumed === true
+    return this.#keepsForDurable && this.#view.amqp.byGroup.get(id)?.fields.keepsUnconsumed === true
   }
 
   /** The group of a wildcard joins every matching topic, but never consumes one that its user may not read. */

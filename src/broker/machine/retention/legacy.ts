@@ -8,6 +8,7 @@ import {
   KEPT_MESSAGES_LEVEL,
   LOSS_COUNTERS_LEVEL,
   MERGE_MOVED_LEVEL,
+  OVERDUE_LEVEL,
   RELEASE_MARK_LEVEL,
   RETENTION_GRACE_LEVEL,
   SUBSCRIPTIONS_LEVEL,
@@ -24,6 +25,13 @@ export const LEGACY_RETENTION = legacyTable({
   omitsLossCounters: below(LOSS_COUNTERS_LEVEL, true),
   /** The log cannot hold a grace period, so only the leader knows of one. */
   omitsGrace: below(RETENTION_GRACE_LEVEL, true),
+  /** The entries of ledgers do not expire for a while after an outage (`legacy-grace.ts`). */
+  hasGrace: below(OVERDUE_LEVEL, true),
+  omitsProgress: below(OVERDUE_LEVEL, true),
+  /** A trim cannot state what the leader found owed. */
+  omitsOwedFrom: below(OVERDUE_LEVEL, true),
+  /** A durable JMS subscription keeps its messages as `keepUnconsumed` does, unless the topic has its own retention time. */
+  keepsForDurable: below(OVERDUE_LEVEL, true),
   /** No topic keeps messages beyond the retention of the log. */
   omitsKeeping: below(KEPT_MESSAGES_LEVEL, true),
   mergeMoved: below(MERGE_MOVED_LEVEL, refuseMerge),

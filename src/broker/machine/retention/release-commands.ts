@@ -19,6 +19,8 @@ export interface TrimmedQueue {
   readonly retentionMs?: number | undefined
   /** The messages from `from` to the new minimum need no keeping. */
   readonly ended?: { readonly from: QueueOffset; readonly reason: UnconsumedEnd } | undefined
+  /** `ReleaseCheck.firstOwed` when the leader decided. Nothing is deleted if a subscription has since gone back into the range. */
+  readonly owedFrom?: QueueOffset | undefined
   /** Leaves the minimum, and deletes only the messages from the end of the unowned range to `minOffset` (`cut-gaps.ts`). */
   readonly asGap?: boolean | undefined
 }

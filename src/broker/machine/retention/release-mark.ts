@@ -53,6 +53,20 @@ export class ReleaseCheck {
     return (ended !== undefined && ended.from <= end ? queue.nextOffset : end) as QueueOffset
   }
 
+  /** The first offset that a subscription has yet to receive; `undefined` for a queue without marks. */
+  firstOwed(queue: QueueView): QueueOffset | undefined {
+    const topic = this.#topicOf(queue)
+    if (topic === undefined) return undefined
+    const readers = { topic, groups: this.keeping.groupsOf(topic), forwards: [], isForAll: false }
+    return owedIn(this.#view, readers, queue).receivedEnd as QueueOffset
+  }
+
+  /** Whether a reset or a new subscription may be owed messages that the leader did not know of when it decided on a trim. */
+  isOutdated(queue: Queue, { minOffset, owedFrom }: TrimmedQueue): boolean {
+    if (owedFrom === undefined) return false
+    return this.#isResetting || (this.firstOwed(queue) ?? owedFrom) < Math.min(owedFrom, minOffset)
+  }
+
   /** The offset that no gap may pass. */
   gapEnd(queue: Queue, { retentionMs = 0, ended }: TrimmedQueue): QueueOffset {
     const isCurrent = this.#topicOf(queue)?.retentionMs === retentionMs && !this.#isResetting
@@ -117,7 +131,7 @@ export class ReleaseCheck {
   }
 
   /** `undefined` for a queue without marks, such as a light queue. */
-  #topicOf({ queue }: Queue): TopicView | undefined {
+  #topicOf({ queue }: QueueView): TopicView | undefined {
     const { level, topics } = this.#state
     if (LEGACY_RETENTION[level]?.omitsReleaseMarks) return undefined
     return topics.byId.get(topics.queueOfTopic(queue)?.topicId ?? 0)

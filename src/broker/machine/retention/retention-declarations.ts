@@ -17,6 +17,7 @@ import {
   COMPACTION_LEVEL,
   FIRST_LEVEL,
   MERGE_MOVED_LEVEL,
+  OVERDUE_LEVEL,
   PASS_FLOOR_LEVEL,
   RELEASE_MARK_LEVEL,
   RETENTION_GRACE_LEVEL,
@@ -39,8 +40,10 @@ const TRIMMED_QUEUE = {
   retentionMs: optional(U64),
   ended: optional(struct({ from: OFFSET, reason: UNCONSUMED_END })),
 }
-const TRIMMED_QUEUES = list32(struct<Omit<TrimmedQueue, 'asGap'>>(TRIMMED_QUEUE))
-const CUT_QUEUES = list32(struct<TrimmedQueue>({ ...TRIMMED_QUEUE, asGap: optional(FLAG) }))
+const TRIMMED_QUEUES = list32(struct<Omit<TrimmedQueue, 'asGap' | 'owedFrom'>>(TRIMMED_QUEUE))
+const CUT_QUEUE = { ...TRIMMED_QUEUE, asGap: optional(FLAG) }
+const CUT_QUEUES = list32(struct<Omit<TrimmedQueue, 'owedFrom'>>(CUT_QUEUE))
+const OWED_QUEUES = list32(struct<TrimmedQueue>({ ...CUT_QUEUE, owedFrom: optional(OFFSET) }))
 const RELEASED_QUEUES = list32(struct({ queue: U32, end: OFFSET, retentionMs: U64 }))
 const MATCHED_QUEUES = list32(
   struct<ReleasedQueue>({
@@ -95,9 +98,12 @@ export const RETENTION_COMMANDS = {
       { level: FIRST_LEVEL, layout: MIN_OFFSETS },
       { level: RELEASE_MARK_LEVEL, layout: struct({ queues: TRIMMED_QUEUES, barred: BARRED }) },
       { level: SUBSCRIPTIONS_LEVEL, layout: struct({ queues: CUT_QUEUES, barred: BARRED }) },
+      { level: OVERDUE_LEVEL, layout: struct({ queues: OWED_QUEUES, barred: BARRED }) },
     ],
-    versionOf: ({ queues, barred }) =>
-      queues.some(({ asGap }) => asGap !== undefined) ? 3 : barred === undefined ? 1 : 2,
+    versionOf: ({ queues, barred }) => {
+      if (queues.some(({ owedFrom }) => owedFrom !== undefined)) return 4
+      return queues.some(({ asGap }) => asGap !== undefined) ? 3 : barred === undefined ? 1 : 2
+    },
     apply: trim,
     diskSpace: 'frees',
     isBulk: false,
@@ -174,7 +180,7 @@ export const RETENTION_COMMANDS = {
       state.grace.set(state.rows, command)
       return { type: 'done' }
     },
-    // Deletion by age resumes only after the grace period is recorded.
+    // The entries of ledgers expire again only after the grace period is recorded.
     diskSpace: 'frees',
     isBulk: false,
     isLazy: false,

@@ -175,6 +175,8 @@ const MQTT_HELD_VERSION = 2
 export const TABLE_MQTT_CLUSTER = 107
 /** The version of a cluster row whose sources have checks. Version 2 adds the relay's progress. */
 const MQTT_CLUSTER_VERSION = 3
+/** The version of a session row that holds the time of its last progress. */
+const MQTT_SESSION_VERSION = 2
 
 // AMQP. Key: u64 id. See `amqp-rows.ts`.
 export const TABLE_AMQP_COUNTERS = 110
@@ -195,6 +197,8 @@ export const TABLE_DEAD_LETTER_ORIGIN = 126
 export const TABLE_SUBSCRIPTION = 130
 /** The version of a subscription row that holds its creations. */
 export const SUBSCRIPTION_CREATIONS_VERSION = 2
+/** The version that also holds the time of its last progress. */
+export const SUBSCRIPTION_PROGRESS_VERSION = 3
 
 /** Key: u32 queue number. The messages that wait for a first reader. */
 export const TABLE_UNOWNED = 131
@@ -220,7 +224,8 @@ const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_TRANSACTION]: CHOSEN_QUEUE_VERSION,
   [TABLE_PULL_OFFSET]: PULL_OFFSET_RESET_VERSION,
   [TABLE_CLASSIC_GROUP]: CLASSIC_POP_VERSION,
-  [TABLE_SUBSCRIPTION]: SUBSCRIPTION_CREATIONS_VERSION,
+  [TABLE_SUBSCRIPTION]: SUBSCRIPTION_PROGRESS_VERSION,
+  [TABLE_MQTT_SESSION]: MQTT_SESSION_VERSION,
   [TABLE_MQTT_HELD]: MQTT_HELD_VERSION,
   [TABLE_MQTT_CLUSTER]: MQTT_CLUSTER_VERSION,
 }

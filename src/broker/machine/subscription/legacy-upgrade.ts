@@ -11,6 +11,7 @@ import type { MachineState } from '../state.ts'
 import { creationId } from './creations.ts'
 import { InferredReaders, announcedTopics } from './legacy-readers.ts'
 import { hasPosition, startOfGroup } from './lifecycle.ts'
+import { lastUseOf } from './progress.ts'
 import { declaredTimeOf } from './start.ts'
 import type { SubscriptionFields } from './subscriptions.ts'
 
@@ -60,6 +61,14 @@ export function identifySubscriptions(state: MachineState): void {
       })
     }
   }
+  state.rows.requestDrain()
+}
+
+/** Call it when `OVERDUE_LEVEL` has just been reached. */
+export function deriveProgress(state: MachineState): void {
+  for (const group of state.groups.byId.values())
+    for (const subscription of group.subscriptions.all())
+      state.subscriptions.update(subscription, { progressedAt: lastUseOf(state, subscription.fields) })
   state.rows.requestDrain()
 }
 

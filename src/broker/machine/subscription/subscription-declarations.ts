@@ -14,6 +14,7 @@ import { isOwnRetryTopic } from '../retention/owner-group.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
 import { CREATIONS, DELETION, KEEP_SETTING, unionOf } from './creations.ts'
 import { createSubscription, ensureSubscription, hasPosition, markLasting, newCreation } from './lifecycle.ts'
+import { markProgress } from './progress.ts'
 import { mergeSubscription, recordDeletions } from './merge.ts'
 import { applyStart, declaredTimeOf } from './start.ts'
 import {
@@ -180,6 +181,8 @@ function noteReads(state: MachineState, { groupId, topicId, offsets }: NoteReads
   const readOffsets = topic.queueList.map(
     ({ queueId, nextOffset }) => Math.min(offsets[queueId] ?? 0, nextOffset) as QueueOffset,
   )
+  const before = subscription.fields.readOffsets
+  if (readOffsets.some((offset, id) => offset > (before[id] ?? 0))) markProgress(state, group, topicId)
   state.subscriptions.update(subscription, { readOffsets })
   state.subscriptions.markUsed(subscription, state.now)
   return DONE

@@ -15,6 +15,7 @@ import {
   type Layout,
   TEXT,
   U32,
+  U64,
   choice,
   decoded,
   implied,
@@ -27,7 +28,13 @@ import { MILLIS, OFFSET } from '../codec/fields.ts'
 import { isLiteQueue } from '../lite/lite-queue-id.ts'
 import type { GroupId, QueueNumber, TopicId } from '../primitives.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
-import { ROW_VERSION, SUBSCRIPTION_CREATIONS_VERSION, TABLE_SUBSCRIPTION, startKey } from '../rows/tables.ts'
+import {
+  ROW_VERSION,
+  SUBSCRIPTION_CREATIONS_VERSION,
+  SUBSCRIPTION_PROGRESS_VERSION,
+  TABLE_SUBSCRIPTION,
+  startKey,
+} from '../rows/tables.ts'
 import { type Creation, CREATIONS, DEFAULT_KEEP, KEEP_SETTING, type KeepSetting } from './creations.ts'
 import {
   FILTER_LANGUAGES,
@@ -55,6 +62,8 @@ export interface SubscriptionFields {
   firstUsedAt: Millis
   /** The latest use here, or of the original when it was copied; 0 without one. */
   usedAt: Millis
+  /** When the group last finished a message here (`progress.ts`); 0 if it never has. */
+  progressedAt: number
   /** Rule: from `CREATIONS_LEVEL` on there is at least one, and they are in the order of their ids. */
   creations: readonly Creation[]
   /** In some broker group, an operator has declared the subscription, or the group has had a position. */
@@ -85,6 +94,13 @@ const FIRST_FIELDS = {
   firstUsedAt: MILLIS,
   usedAt: MILLIS,
 }
+const CREATION_FIELDS = {
+  ...FIRST_FIELDS,
+  creations: CREATIONS,
+  isLasting: FLAG,
+  keep: KEEP_SETTING,
+  readOffsets: list32(OFFSET),
+}
 const LAYOUTS = {
   first: struct<SubscriptionFields>({
     ...FIRST_FIELDS,
@@ -92,14 +108,10 @@ const LAYOUTS = {
     isLasting: implied(false),
     keep: implied(DEFAULT_KEEP),
     readOffsets: implied(NONE),
+    progressedAt: implied(0),
   }),
-  withCreations: struct<SubscriptionFields>({
-    ...FIRST_FIELDS,
-    creations: CREATIONS,
-    isLasting: FLAG,
-    keep: KEEP_SETTING,
-    readOffsets: list32(OFFSET),
-  }),
+  withCreations: struct<SubscriptionFields>({ ...CREATION_FIELDS, progressedAt: implied(0) }),
+  withProgress: struct<SubscriptionFields>({ ...CREATION_FIELDS, progressedAt: U64 }),
 }
 
 /** The fields that other broker groups are told about. */
@@ -168,7 +180,7 @@ export class TopicSubscription extends Row implements SubscriptionView {
     const { offsets = [], resetQueueIds, readOffsets, creations, filter } = this.fields
     const listBytes =
       8 * (offsets.length + readOffsets.length) + 4 * resetQueueIds.length + 17 * creations.length
-    return 77 + this.topic.length + listBytes + filter.expression.length
+    return 85 + this.topic.length + listBytes + filter.expression.length
   }
 
   override writeKey(into: Writer): void {
@@ -177,7 +189,9 @@ export class TopicSubscription extends Row implements SubscriptionView {
 
   override writeValue(into: Writer): void {
     if (this.fields.creations.length === 0) LAYOUTS.first.write(into.uint8(ROW_VERSION), this.fields)
-    else LAYOUTS.withCreations.write(into.uint8(SUBSCRIPTION_CREATIONS_VERSION), this.fields)
+    else if (this.fields.progressedAt === 0)
+      LAYOUTS.withCreations.write(into.uint8(SUBSCRIPTION_CREATIONS_VERSION), this.fields)
+    else LAYOUTS.withProgress.write(into.uint8(SUBSCRIPTION_PROGRESS_VERSION), this.fields)
   }
 }
 
@@ -263,6 +277,7 @@ export class Subscriptions implements SubscriptionsView {
       createdAt,
       firstUsedAt: never,
       usedAt: never,
+      progressedAt: 0,
       creations: NONE,
       isLasting: false,
       keep: DEFAULT_KEEP,
@@ -328,7 +343,8 @@ export class Subscriptions implements SubscriptionsView {
   /** Loads a row. All groups must be loaded. Throws `BytesError`. */
   restore(key: Uint8Array, value: Uint8Array): void {
     const reader = new Reader(key, 2)
-    const fields = decoded(value[0] === ROW_VERSION ? LAYOUTS.first : LAYOUTS.withCreations, value, 1)
+    const later = value[0] === SUBSCRIPTION_CREATIONS_VERSION ? LAYOUTS.withCreations : LAYOUTS.withProgress
+    const fields = decoded(value[0] === ROW_VERSION ? LAYOUTS.first : later, value, 1)
     const subscription = new TopicSubscription(reader.uint32(), reader.text16(), fields)
     reader.end()
     if (!this.#groups.has(subscription.groupId))

@@ -1,7 +1,7 @@
 /** The part of `MachineView` that reads the floor, pins, and moved and stranded messages. */
-import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
+import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
 import type { GroupId, Pointer, QueueNumber, TopicId } from '../commands.ts'
-import type { Grace } from '../retention/grace.ts'
+import { type Grace, isInGrace } from '../retention/legacy-grace.ts'
 import type { Losses } from '../retention/losses.ts'
 import { neededMessages, strandedGroups } from '../retention/needed-messages.ts'
 import type { QueuePlace } from '../fifo/parked.ts'
@@ -19,9 +19,9 @@ export abstract class RetentionReads extends LiteReads {
     return { position: this.state.floor, rising: this.state.rising }
   }
 
-  /** The recorded grace period. */
-  get grace(): Grace {
-    return this.state.grace
+  /** The decision that ends the grace period of an older level; `undefined` without such a period. */
+  get graceEnd(): Grace | undefined {
+    return isInGrace(this.state) ? { reviewedPausedMs: this.state.pausedMs, endsAt: 0 } : undefined
   }
 
   /** A copy of the counts of what retention removed unconsumed, by group id, and in total under `ALL_GROUPS`. */
@@ -97,11 +97,10 @@ export abstract class RetentionReads extends LiteReads {
 
   /**
    * The messages below their queue's minimum offset that groups still need: first those in flight, then parked ones.
-   * Their pages will soon be dropped. A message appears once for each group that needs it. Messages that no consumer
-   * has asked for since `since` are omitted, but none if it is 0.
+   * Their pages will soon be dropped. A message appears once for each group that needs it.
    */
-  stranded(since = 0 as Millis, groupId?: GroupId): Generator<QueuePlace> {
-    return neededMessages(this.state, since === 0 ? since : this.withLeader(since), groupId)
+  stranded(groupId?: GroupId): Generator<QueuePlace> {
+    return neededMessages(this.state, groupId)
   }
 
   /** The groups that hold messages below the minimum of each queue. Visits every position, but no parked message. */

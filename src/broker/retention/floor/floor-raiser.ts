@@ -6,10 +6,9 @@
  * because every step visits all queues and timers. Each command is idempotent (src/broker/machine/formats.md, "The
  * retention floor"), so this leader or the next one repeats an interrupted step.
  */
-import type { LogPosition, Millis } from '../../../base/brand.ts'
+import type { LogPosition } from '../../../base/brand.ts'
 import { BrokerError, notLeader } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/ports.ts'
-import { ITEM_UNITS } from '../../../base/scheduler.ts'
 import { MIB } from '../../../base/units.ts'
 import type { RetainedLog } from '../../../dledger/log/retained-log.ts'
 import { proposeUntilFinished } from '../../bulk-driver.ts'
@@ -22,7 +21,7 @@ import type { DiskRoom } from '../space/group-disk-space.ts'
 import type { KeptMessages } from '../keeping/kept-messages.ts'
 import { LiveData, type LiveDataOptions, type Survey } from './live-data.ts'
 import { MessageMover } from './message-mover.ts'
-import type { Budget } from './move-budget.ts'
+import type { OverdueMessages, Yielding } from '../overdue/overdue-messages.ts'
 import { type FloorMark, QueueTrimmer } from './queue-trimmer.ts'
 import type { PinMover } from './pin-movers.ts'
 import { endExpiredStranded, floorAt } from '../keeping/releaser.ts'
@@ -35,6 +34,7 @@ export interface FloorRaiserOptions extends LiveDataOptions {
   readonly retained: RetainedLog
   readonly logger: Logger
   readonly kept: KeptMessages
+  readonly overdue: OverdueMessages
   readonly movers: Readonly<Record<PinName, PinMover>>
   readonly room: () => Promise<DiskRoom>
   /** Runs work while nothing else moves messages or the floor. */
@@ -45,12 +45,9 @@ export interface FloorRaiserOptions extends LiveDataOptions {
 
 /** What expires in a rise. A rise without it is a compaction, which keeps every message. */
 export interface Expiry {
-  /** The messages that entered their queue before this mark expire. */
+  /** The messages that entered their queue before this mark expire, unless they are kept or overdue. */
   readonly mark: FloorMark
-  /** The start of the retention time. */
-  readonly since: Millis
-  /** For expired messages that groups still need. */
-  readonly budget: Budget
+  readonly yielding: Yielding
 }
 
 interface Step {
@@ -68,17 +65,11 @@ export class FloorRaiser {
   readonly live: LiveData
   readonly #options: FloorRaiserOptions
   readonly #trimmer: QueueTrimmer
-  #givenUp = 0
 
   constructor(options: FloorRaiserOptions) {
     this.#options = options
     this.live = new LiveData(options)
-    this.#trimmer = new QueueTrimmer(options.view, options.log, options.reader, options.logger, options.kept)
-  }
-
-  /** Messages in flight or parked that were lost for lack of move budget under this leader, counted per group. */
-  get givenUp(): number {
-    return this.#givenUp
+    this.#trimmer = new QueueTrimmer(options)
   }
 
   /** The start of the oldest segment that is still needed. */
@@ -96,7 +87,7 @@ export class FloorRaiser {
   async raise(target: LogPosition, expiry?: Expiry): Promise<void> {
     const { view, retained, exclusively, room } = this.#options
     // Trimming needs no room, and what it removes is not copied.
-    if (expiry !== undefined) await exclusively(() => this.#trimmer.trim(expiry.mark, expiry.since))
+    if (expiry !== undefined) await exclusively(() => this.#trimmer.trim(expiry.mark, expiry.yielding))
     for (let reach: number = target; view.floors.position < target;) {
       const { start } = this
       const roomBytes = (await room()).bytes
@@ -145,13 +136,10 @@ export class FloorRaiser {
     return dropping !== undefined && dropping.bytes <= bytes ? dropping : { end, bytes, dropsStranded: false }
   }
 
-  async #planDropping(limit: number, roomBytes: number, expiry: Expiry | undefined): Promise<Step> {
+  async #planDropping(limit: number, roomBytes: number, expiry: Expiry): Promise<Step> {
     const { segmentBytes } = this.#options.retained.span
     const { start } = this
-    const { view, kept } = this.#options
-    const needed = await this.live.strandedBytes(limit as LogPosition, [...view.stranded(expiry?.since)])
-    const keptBytes = await this.live.strandedBytes(limit as LogPosition, kept.stranded())
-    const stranded = keptBytes + Math.min(needed, expiry?.budget.bytes ?? needed)
+    const stranded = await this.live.strandedBytes(limit as LogPosition, this.#stranded(expiry))
     const bytesMax = Math.min(roomBytes - stranded, segmentBytes)
     let [end, bytes] = [start, 0]
     for (const cost of await this.costs(limit, { omitsStranded: true })) {
@@ -176,11 +164,11 @@ export class FloorRaiser {
     const { view, log, reader, logger, passed } = this.#options
     if (!(await this.#begin(end, expiry === undefined))) return
     // This trim catches a staged batch that entered its queue from below the floor before the floor began to rise.
-    const expired = expiry === undefined ? [] : await this.#trimmer.trim(expiry.mark, expiry.since)
-    const mover = new MessageMover(view, log, reader, end, expired)
+    if (expiry !== undefined) await this.#trimmer.trim(expiry.mark, expiry.yielding)
+    const mover = new MessageMover(view, log, reader, end)
     if (!(await this.#movePins('floor', end))) return
-    if (expiry !== undefined && dropsStranded) await this.#finishWithinBudget(end, mover, expiry)
-    else await this.#finishWithAll(end, mover, dropsStranded)
+    if (expiry !== undefined && dropsStranded) await this.#finishWithOwed(end, mover, expiry)
+    else await this.#finishWithAll(end, mover)
     // A message became kept during the step. The next round moves it.
     if (view.floors.position < end) return
     const phrase = expiry === undefined ? 'segment compacted' : 'retention floor moved'
@@ -214,63 +202,23 @@ export class FloorRaiser {
     return true
   }
 
-  async #finishWithAll(end: LogPosition, mover: MessageMover, dropsStranded: boolean): Promise<void> {
-    const { log } = this.#options
-    const messages = (): AsyncIterable<QueuePlace> =>
-      dropsStranded ? this.live.messages(() => end) : this.live.messagesBelow(end)
+  async #finishWithAll(end: LogPosition, mover: MessageMover): Promise<void> {
     // Repeated until a whole search finds nothing, because what is left below the floor is lost.
-    while ((await mover.moveAll(messages())) > 0);
-    if (dropsStranded) await proposeUntilFinished(log, { type: 'floor', rising: end, position: end })
-    else await log.propose(encodeCommand({ type: 'passFloor', position: end }))
+    while ((await mover.moveAll(this.live.messagesBelow(end))) > 0);
+    await this.#options.log.propose(encodeCommand({ type: 'passFloor', position: end }))
   }
 
-  async #finishWithinBudget(end: LogPosition, mover: MessageMover, { since, budget }: Expiry): Promise<void> {
-    const { view, log, logger, kept } = this.#options
-    await mover.moveUnexpired(this.live.late)
-    await mover.moveNeeded(since, budget, this.#trimmer)
-    // Whatever the trims have spared is moved, even if the reason for keeping it has ended since.
+  async #finishWithOwed(end: LogPosition, mover: MessageMover, expiry: Expiry): Promise<void> {
+    // Whatever the trims have spared is moved, even if the reason for sparing it has ended since.
     while ((await mover.moveAll(this.live.queued(() => end))) > 0);
-    await mover.moveAll(kept.stranded())
+    await mover.moveAll(this.#stranded(expiry))
     await endExpiredStranded(this.#options)
-    this.#logLeft(end, since)
-    const missed = view.missedInAll
-    const left = await this.#countLeftBelow(end, since)
-    await proposeUntilFinished(log, floorAt(this.#options, end))
-    if (view.floors.position < end) return
-    this.#logDropped(left)
-    const messages = view.missedInAll - missed
-    if (messages > 0)
-      logger.warn({ messages }, 'retention deleted messages that were blocked by earlier ones')
+    await proposeUntilFinished(this.#options.log, floorAt(this.#options, end))
   }
 
-  /** Counts the needed messages that raising the floor now would lose for lack of budget. Ignores acks in flight. */
-  async #countLeftBelow(target: LogPosition, since: Millis): Promise<number> {
-    const { view, reader } = this.#options
-    let count = 0
-    for (const { queue, offset } of Array.from(view.stranded(since))) {
-      await reader.pace(ITEM_UNITS)
-      if ((view.movedPointer(queue, offset)?.position ?? 0) >= target) continue
-      if ((await reader.readablePointer(queue, offset)) !== undefined) count++
-    }
-    return count
-  }
-
-  #logDropped(messages: number): void {
-    if (messages === 0) return
-    const { view, logger } = this.#options
-    this.#givenUp += messages
-    const facts = { messages, movedBytes: view.movedBytes }
-    logger.warn(facts, 'retention had no room for messages that groups still needed')
-  }
-
-  /** Logs abandoned messages. Their groups received them once, so they do not count as missed. */
-  #logLeft(end: LogPosition, since: Millis): void {
-    const { view, logger } = this.#options
-    const isLeft = ({ queue, offset }: QueuePlace): boolean =>
-      (view.movedPointer(queue, offset)?.position ?? 0) < end
-    const messages =
-      [...view.stranded()].filter(isLeft).length - [...view.stranded(since)].filter(isLeft).length
-    if (messages > 0)
-      logger.warn({ messages }, 'retention deletes unacknowledged messages that no consumer received again')
+  /** The messages below the minimum of their queue that must outlast a rise. */
+  async *#stranded({ yielding }: Expiry): AsyncGenerator<QueuePlace> {
+    yield* this.#options.kept.stranded()
+    yield* this.#options.overdue.stranded(yielding)
   }
 }

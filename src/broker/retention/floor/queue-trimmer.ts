@@ -4,10 +4,11 @@ import { presentCount, skipGap } from '../../../base/gaps.ts'
 import { PAGES_DROPPED_MAX, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { Logger } from '../../../base/ports.ts'
 import { proposeUntilFinished } from '../../bulk-driver.ts'
+import type { BrokerContext } from '../../context.ts'
 import type { QueueEntry, QueueNumber, Trim } from '../../machine/commands.ts'
 import { encodeCommand } from '../../machine/index.ts'
-import { isRetryTopic } from '../../machine/catalog/topics.ts'
-import { ownerGroupOf } from '../../machine/retention/owner-group.ts'
+import { LEGACY_RETENTION } from '../../machine/retention/legacy.ts'
+import type { TrimmedQueue } from '../../machine/retention/release-commands.ts'
 import type { MachineView } from '../../machine/machine-view.ts'
 import type { QueueView, TopicView } from '../../machine/view.ts'
 import type { MessageReader } from '../../queue/message-reader.ts'
@@ -17,6 +18,7 @@ import { entryTimeOf, offsetByTime } from '../../queue/offset-by-time.ts'
 import { snapshotOf } from '../../queue/queue-snapshot.ts'
 import { allQueuesOf } from '../../catalog/topic-queues.ts'
 import type { KeptMessages } from '../keeping/kept-messages.ts'
+import { NOBODY, type OverdueMessages, type Yielding } from '../overdue/overdue-messages.ts'
 import { isBestEffort } from '../retention-kinds.ts'
 
 /** Applying a trim visits every group for each queue. */
@@ -29,8 +31,14 @@ const SEARCHES_MAX = 8
 const DROPS_MAX = 256
 
 /** The topic of a queue. A light queue has none. */
-type Owner = Pick<TopicView, 'name' | 'retentionMs' | 'retentionKind'>
-const NO_OWNER: Owner = { name: '', retentionMs: 0, retentionKind: 0 }
+type Owner = Pick<TopicView, 'retentionMs' | 'retentionKind'>
+const NO_OWNER: Owner = { retentionMs: 0, retentionKind: 0 }
+
+/** The messages of a queue before `end` are due for deletion. */
+interface Due {
+  readonly queue: QueueNumber
+  readonly end: QueueOffset
+}
 
 /** A floor: its position, and the log time of the first entry at or after it. */
 export interface FloorMark {
@@ -40,12 +48,9 @@ export interface FloorMark {
   readonly isByAge?: boolean
 }
 
-/** The expired dead letters or retries `[start, end)` that a queue keeps for a consumer group, if they get move budget. */
-export interface ExpiredRange {
-  readonly group: string
-  readonly queue: QueueNumber
-  readonly start: number
-  readonly end: number
+export interface QueueTrimmerOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'logger'> {
+  readonly kept: KeptMessages
+  readonly overdue: OverdueMessages
 }
 
 export class QueueTrimmer {
@@ -54,76 +59,70 @@ export class QueueTrimmer {
   readonly #reader: MessageReader
   readonly #logger: Logger
   readonly #kept: KeptMessages
+  readonly #overdue: OverdueMessages
 
-  constructor(
-    view: MachineView,
-    log: ReplicatedLog,
-    reader: MessageReader,
-    logger: Logger,
-    kept: KeptMessages,
-  ) {
-    this.#kept = kept
+  constructor({ view, log, reader, logger, kept, overdue }: QueueTrimmerOptions) {
     this.#view = view
     this.#log = log
     this.#reader = reader
     this.#logger = logger
+    this.#kept = kept
+    this.#overdue = overdue
   }
 
-  /**
-   * Trims every queue to the first message that entered it after `floor`. A group's dead letter and retry topics are
-   * trimmed to the first that entered at or after `deadSince`, and past expired retries that the group has taken.
-   * Returns the expired messages that they keep.
-   */
-  async trim(floor: FloorMark, deadSince: Millis): Promise<ExpiredRange[]> {
-    const { queues, kept } = await this.plan(floor, deadSince)
-    await this.trimTo(queues)
-    return kept
+  /** Trims every queue to the first message that entered it after `floor`, or is kept or overdue. */
+  async trim(floor: FloorMark, yielding = NOBODY): Promise<void> {
+    await this.#proposeAll(await this.plan(floor, yielding))
   }
 
   /** What `trim` does, without doing it. */
-  async plan(floor: FloorMark, deadSince: Millis): Promise<{ queues: Trim['queues']; kept: ExpiredRange[] }> {
-    const queues: Trim['queues'][number][] = []
-    const kept: ExpiredRange[] = []
+  async plan(floor: FloorMark, yielding = NOBODY): Promise<Trim['queues']> {
+    const due: Due[] = []
     for await (const { topic, queue, end } of this.#endsAt(floor)) {
       if (floor.isByAge === true && isBestEffort(topic)) continue
-      const group = ownerGroupOf(topic.name)
-      let start = end
-      if (group !== undefined) {
-        start = await offsetByTime(this.#reader, queue, deadSince)
-        if (isBestEffort(topic) && start > end) start = end
-        if (isRetryTopic(topic.name))
-          start = queueOffset(Math.max(start, Math.min(end, this.#takenEnd(group, queue))))
-        if (start < end) kept.push({ group, queue: queue.queue, start, end })
-      }
-      if (start > queue.minOffset) queues.push({ queue: queue.queue, minOffset: start })
+      if (end > queue.minOffset) due.push({ queue: queue.queue, end })
     }
-    return { queues: await this.#sparingKept(queues), kept }
+    return this.#sparing(due, yielding)
   }
 
-  /** Lowers the trims so that they remove no kept message, and adds the gaps that they can cut behind unowned ones. */
-  async #sparingKept(trims: Trim['queues']): Promise<Trim['queues']> {
-    if (trims.length === 0) return trims
+  /** The trims that remove no kept or overdue message, with the gaps that they can cut behind unowned ones. */
+  async #sparing(due: readonly Due[], yielding = NOBODY): Promise<Trim['queues']> {
+    if (due.length === 0) return []
     const all = this.#kept.keepers()
     const retentionTimes = new Map(
       Array.from(this.#view.topics(), ({ id, retentionMs }) => [id, retentionMs]),
     )
-    const spared: Trim['queues'][number][] = []
-    for (const trim of trims) {
-      const queue = this.#view.queue(trim.queue)
+    const trims: TrimmedQueue[] = []
+    for (const { queue: number, end } of due) {
+      const queue = this.#view.queue(number)
       if (queue === undefined) continue
       const keepers = all.get(queue.topicId)
-      const limit = keepers === undefined ? trim : await this.#kept.trimLimit(keepers, queue)
-      const minOffset = queueOffset(Math.min(limit.minOffset, trim.minOffset))
       const retentionMs = retentionTimes.get(queue.topicId)
-      if (minOffset > queue.minOffset && trim.asGap !== true)
-        spared.push({ ...limit, minOffset, retentionMs })
-      const gap =
-        keepers && minOffset < trim.minOffset ? await this.#kept.gapLimit(keepers, queue) : undefined
-      if (gap === undefined) continue
-      const end = queueOffset(Math.min(gap.minOffset, trim.minOffset))
-      if (this.#view.canCutGap(queue.queue, end)) spared.push({ ...gap, minOffset: end, retentionMs })
+      const limit = keepers ? await this.#kept.trimLimit(keepers, queue) : { queue: number, minOffset: end }
+      const trim = await this.#sparingOverdue(queue, limit, end, yielding)
+      if (trim.minOffset > queue.minOffset) trims.push({ ...trim, retentionMs })
+      const gapLimit =
+        keepers && limit.minOffset < end ? await this.#kept.gapLimit(keepers, queue) : undefined
+      const gap = gapLimit && (await this.#sparingOverdue(queue, gapLimit, end, yielding))
+      if (gap !== undefined && this.#view.canCutGap(number, gap.minOffset))
+        trims.push({ ...gap, retentionMs })
     }
-    return spared
+    return trims
+  }
+
+  /** Lowers the furthest trim that keeping allows to `dueEnd`, and then to the first overdue message. */
+  async #sparingOverdue(
+    queue: QueueView,
+    limit: TrimmedQueue,
+    dueEnd: QueueOffset,
+    yielding: Yielding,
+  ): Promise<TrimmedQueue> {
+    const isChecked = !LEGACY_RETENTION[this.#view.level]?.omitsOwedFrom
+    const owedFrom = isChecked ? this.#kept.releaseCheck().firstOwed(queue) : undefined
+    const end = queueOffset(Math.min(limit.minOffset, dueEnd))
+    const { minOffset, ended } = await this.#overdue.trimLimit(queue, end, yielding)
+    const isEarlier = ended !== undefined && ended.from < (limit.ended?.from ?? Infinity)
+    return { ...limit, minOffset, ended: isEarlier ? ended : limit.ended, owedFrom }
   }
 
   /** Each queue, with the end of its messages that entered before the floor. */
@@ -164,23 +163,16 @@ export class QueueTrimmer {
     return first
   }
 
-  /** The offset before which a group has taken every message. Those still in flight are moved up separately. */
-  #takenEnd(group: string, { queue }: QueueView): number {
-    const id = this.#view.group(group)?.id
-    if (id === undefined) return 0
-    return this.#view.consumer(id, queue)?.cursor ?? this.#view.pullOffset(id, queue)?.offset ?? 0
-  }
-
   /** Trims the topics that have their own retention time. */
   async trimTopics(now: Millis): Promise<void> {
-    const queues: Trim['queues'][number][] = []
+    const due: Due[] = []
     for (const [topic, queue] of this.#queues()) {
       if (topic.retentionMs === 0 || queue.minOffset === queue.nextOffset) continue
       const since = millis(Math.max(0, now - topic.retentionMs))
-      const minOffset = await offsetByTime(this.#reader, queue, since)
-      if (minOffset > queue.minOffset) queues.push({ queue: queue.queue, minOffset })
+      const end = await offsetByTime(this.#reader, queue, since)
+      if (end > queue.minOffset) due.push({ queue: queue.queue, end })
     }
-    await this.trimTo(queues)
+    await this.#proposeAll(await this.#sparing(due))
   }
 
   /**
@@ -188,25 +180,23 @@ export class QueueTrimmer {
    * segments are gone, so no rise of the floor marks the end of their retention time.
    */
   async trimCompacted(floor: FloorMark, since: Millis): Promise<void> {
-    await this.trimTo(await this.planCompacted(floor, since))
+    await this.#proposeAll(await this.planCompacted(floor, since))
   }
 
   /** What `trimCompacted` does, without doing it. */
   async planCompacted(floor: FloorMark, since: Millis): Promise<Trim['queues']> {
-    const queues: Trim['queues'][number][] = []
+    const due: Due[] = []
     for (const [topic, queue] of this.#queues()) {
       if (isBestEffort(topic) || !this.#view.isAmongMoved(queue.queue, queue.minOffset)) continue
       if (((await entryTimeOf(this.#reader, queue.queue, queue.minOffset)) ?? since) >= since) continue
-      const end = await this.#firstAfterFloor(queue, floor)
-      const minOffset = queueOffset(Math.min(end, await offsetByTime(this.#reader, queue, since)))
-      if (minOffset > queue.minOffset) queues.push({ queue: queue.queue, minOffset })
+      const byFloor = await this.#firstAfterFloor(queue, floor)
+      const end = queueOffset(Math.min(byFloor, await offsetByTime(this.#reader, queue, since)))
+      if (end > queue.minOffset) due.push({ queue: queue.queue, end })
     }
-    return this.#sparingKept(queues)
+    return this.#sparing(due)
   }
 
-  /** Raises the minimum offsets of the given queues, but not past a kept message. */
-  async trimTo(wanted: Trim['queues']): Promise<void> {
-    const queues = await this.#sparingKept(wanted)
+  async #proposeAll(queues: Trim['queues']): Promise<void> {
     for (let at = 0; at < queues.length; at += QUEUES_PER_COMMAND) {
       await this.#propose(queues.slice(at, at + QUEUES_PER_COMMAND))
     }

@@ -1,6 +1,7 @@
 /** Finds the topics whose messages outlast the retention of the log, by time or for readers (`keeping.ts`). Pure. */
 import { largestOf } from '../../../base/access/fair-share.ts'
 import { presentCount } from '../../../base/gaps.ts'
+import type { RetentionConfig } from '../../../config/config.ts'
 import type { TopicId } from '../../machine/commands.ts'
 import type { MachineView } from '../../machine/machine-view.ts'
 import { type IsBarred, Keeping } from '../../machine/retention/keeping.ts'
@@ -25,14 +26,14 @@ export interface Keepers {
 /** Only the topics that keep messages. Visits every topic. */
 export function keepersByTopic(
   view: MachineView,
-  logRetentionMs: number,
+  config: RetentionConfig,
   isBarred: IsBarred,
 ): ReadonlyMap<TopicId, Keepers> {
   const found = new Map<TopicId, Keepers>()
   const keeping = new Keeping(view, isBarred)
   for (const topic of view.topics()) {
     const { payer = topic.id, groups, forwards = [], isForAll = false } = keeping.of(topic) ?? {}
-    const longerMs = guaranteedMs(topic, logRetentionMs)
+    const longerMs = guaranteedMs(topic, config)
     if (groups !== undefined || longerMs > 0)
       found.set(topic.id, { topic, payer, longerMs, groups, forwards, isForAll })
   }

@@ -1,15 +1,16 @@
 /**
  * The leader's account of the kept messages of each topic: the last measurement plus the sends that were admitted since.
- * Consuming therefore needs no accounting, and shows in the next measurement.
+ * Consuming therefore needs no accounting, and shows in the next measurement. The overdue messages of progressing holders count
+ * too. They grow by age, not by a send, so only measurements see them.
  */
 import { DESTINATION_KINDS } from '../../../base/attributes/topic.ts'
-import { HOUR_MS } from '../../../base/units.ts'
 import type { BrokerContext } from '../../context.ts'
 import type { TopicId } from '../../machine/commands.ts'
 import { ownerGroupOf } from '../../machine/retention/owner-group.ts'
 import type { TopicView } from '../../machine/view.ts'
 import { type Keepers, slowestGroup } from './keepers.ts'
 import type { KeptMessages, KeptMessagesOptions } from './kept-messages.ts'
+import type { OverdueMessages } from '../overdue/overdue-messages.ts'
 import { guaranteedMs } from '../retention-kinds.ts'
 
 const REFRESH_MS_MIN = 1_000
@@ -18,6 +19,7 @@ export interface KeptBytesOptions
   extends Pick<KeptMessagesOptions, 'view' | 'config' | 'sync'>,
     Pick<BrokerContext, 'clock'> {
   readonly kept: KeptMessages
+  readonly overdue: Pick<OverdueMessages, 'measure' | 'account'>
   readonly failed: (error: unknown) => void
 }
 
@@ -31,6 +33,8 @@ export class KeptBytes {
   readonly #options: KeptBytesOptions
   #byPayer = new Map<TopicId, number>()
   #keepers: ReadonlyMap<TopicId, Keepers> = new Map()
+  /** The topics that pay for a keeper. */
+  #payers: ReadonlySet<TopicId> = new Set()
   #total = 0
   #sentBytesPerSecond = 0
   /** The result of the running measurement. Sends are added too, because it may have passed their topic. */
@@ -70,14 +74,21 @@ export class KeptBytes {
   isCharged(topic: TopicView): boolean {
     const { id, name, destination, keepUnconsumed, retentionMs } = topic
     const { config } = this.#options
-    const isLonger = retentionMs > 0 && guaranteedMs(topic, config.hours * HOUR_MS) > 0
+    const isLonger = retentionMs > 0 && guaranteedMs(topic, config) > 0
     const isWaiting = keepUnconsumed && destination !== DESTINATION_KINDS.undecided
-    return (isWaiting || isLonger || this.#byPayer.has(id)) && ownerGroupOf(name) === undefined
+    return (isWaiting || isLonger || this.#payers.has(id)) && ownerGroupOf(name) === undefined
+  }
+
+  /** Whether the last measurement found a keeper for which the topic pays. */
+  pays(topicId: TopicId): boolean {
+    return this.#payers.has(topicId)
   }
 
   slowestGroupOf(topicId: TopicId): string | undefined {
     const keepers = this.#keepers.get(topicId)
-    return keepers && slowestGroup(this.#options.view, keepers)?.name
+    const holder = this.#options.overdue.account.slowestIn(topicId)
+    const slowest = holder?.kind === 'subscription' ? holder.name : undefined
+    return (keepers && slowestGroup(this.#options.view, keepers)?.name) ?? slowest
   }
 
   /** As `SubscriptionSync.holdOn`. */
@@ -112,6 +123,7 @@ export class KeptBytes {
   clear(): void {
     this.#byPayer = new Map()
     this.#keepers = new Map()
+    this.#payers = new Set()
     this.#total = 0
     this.#next = undefined
     this.#measuredMono = Number.NEGATIVE_INFINITY
@@ -120,12 +132,14 @@ export class KeptBytes {
   }
 
   async #measure(): Promise<void> {
-    const { kept, view, clock } = this.#options
+    const { kept, overdue, view, clock } = this.#options
     const next = new Map<TopicId, number>()
     this.#next = next
     this.#keepers = kept.keepers()
     for (const keepers of this.#keepers.values()) addTo(next, keepers.payer, await kept.bytesOf(keepers))
+    for (const [topicId, bytes] of (await overdue.measure()).chargedByTopic) addTo(next, topicId, bytes)
     if (this.#next !== next) return
+    this.#payers = new Set(Array.from(this.#keepers.values(), ({ payer }) => payer))
     this.#next = undefined
     const admitted = this.#isMeasured ? this.#byPayer : undefined
     this.#isMeasured = true

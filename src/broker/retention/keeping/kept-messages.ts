@@ -3,17 +3,13 @@
  * its unowned ones, and the earlier ones that a keeping group has in flight or parked. The latter are kept one by one, so that a message that
  * no selector matches does not keep the consumed messages behind it.
  */
-import { millis, type Millis, queueOffset, type QueueOffset } from '../../../base/brand.ts'
-import { countOutside, type Interval, rangesOutside, skipGap } from '../../../base/gaps.ts'
-import { QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
+import { millis, queueOffset, type QueueOffset } from '../../../base/brand.ts'
+import type { Interval } from '../../../base/gaps.ts'
 import { ITEM_UNITS } from '../../../base/scheduler.ts'
-import { HOUR_MS } from '../../../base/units.ts'
 import type { RetentionConfig } from '../../../config/config.ts'
 import { allQueuesOf } from '../../catalog/topic-queues.ts'
 import type { BrokerContext } from '../../context.ts'
-import { expiryIn } from '../../delivery/verdict.ts'
 import type { QueueNumber, QueuePlace, TopicId } from '../../machine/commands.ts'
-import { BLOCK_OFFSETS, blockOf } from '../../machine/queue/queue-bytes.ts'
 import { releasedAmong } from '../../machine/retention/unowned.ts'
 import type { QueueView } from '../../machine/view.ts'
 import { offsetByTime } from '../../queue/offset-by-time.ts'
@@ -21,37 +17,30 @@ import type { IsBarred } from '../../machine/retention/keeping.ts'
 import type { BarredReader, TrimmedQueue, UnconsumedEnd } from '../../machine/retention/release-commands.ts'
 import type { SubscriptionSync } from '../../subscription/subscription-sync.ts'
 import { type Keepers, keepersByTopic, keptFor } from './keepers.ts'
+import { QueueScans } from './queue-scans.ts'
 import type { ReleaseCheck } from '../../machine/retention/release-mark.ts'
 
 /** The size of the messages that a group holds in a queue is extrapolated from this many. */
 const HELD_SAMPLES_MAX = 32
 
-export interface KeptMessagesOptions extends Pick<BrokerContext, 'view' | 'reader'> {
+export interface KeptMessagesOptions extends Pick<BrokerContext, 'view' | 'reader' | 'now'> {
   readonly config: RetentionConfig
-  readonly expiryTime: () => Millis
   readonly isBarred: IsBarred
   readonly sync?: Pick<SubscriptionSync, 'guards' | 'holdOn'>
 }
 
 export class KeptMessages {
   readonly #options: KeptMessagesOptions
-  /** Messages whose time to live has ended, and when that of the next one ends. With `#sizes`, an idle backlog needs no read. */
-  readonly #expired = new WeakMap<
-    QueueView,
-    (Interval & { readonly nextAt: number; readonly reason: UnconsumedEnd })[]
-  >()
-  readonly #sizes = new WeakMap<
-    QueueView,
-    (Interval & { readonly bytes: number; readonly count: number })[]
-  >()
+  readonly #scans: QueueScans
 
   constructor(options: KeptMessagesOptions) {
     this.#options = options
+    this.#scans = new QueueScans(options)
   }
 
   keepers(): ReadonlyMap<TopicId, Keepers> {
     const { view, config, isBarred } = this.#options
-    return keepersByTopic(view, config.hours * HOUR_MS, isBarred)
+    return keepersByTopic(view, config, isBarred)
   }
 
   /** The offset that no trim may pass. */
@@ -71,12 +60,12 @@ export class KeptMessages {
     const { view } = this.#options
     const needed = keptFor(view, stopsAtMarks ? fromMarks(keepers) : keepers, queue)
     let from = queueOffset(needed?.neededFrom ?? queue.nextOffset)
-    let ended = await this.#endedFrom(queue, from, 0)
+    let ended = await this.#scans.endedFrom(queue, from, 0)
     // Held messages must not keep the expired ones behind them, whose number has no bound.
     const heldFrom = ended.end === from ? (keptFor(view, keepers, queue)?.mostlyHeldFrom ?? from) : from
     if (heldFrom < from) {
       from = queueOffset(heldFrom)
-      ended = await this.#endedFrom(queue, from, 2)
+      ended = await this.#scans.endedFrom(queue, from, 2)
     }
     const { end, reason } = ended
     const minOffset = queueOffset(
@@ -89,7 +78,7 @@ export class KeptMessages {
   async gapLimit(keepers: Keepers, queue: QueueView): Promise<TrimmedQueue | undefined> {
     const { unowned, keptFrom: from } = queue
     if (!keepers.isForAll || unowned === undefined || from < (unowned.ranges[0]?.end ?? 0)) return undefined
-    const { end, reason } = await this.#endedFrom(queue, from, 1)
+    const { end, reason } = await this.#scans.endedFrom(queue, from, 1)
     const minOffset = queueOffset(
       end > from ? Math.max(from, Math.min(end, await this.#youngFrom(keepers, queue))) : from,
     )
@@ -120,22 +109,22 @@ export class KeptMessages {
 
   /** Whether a message's time to live has ended, or it was deleted. */
   async hasExpired(queue: QueueNumber, offset: QueueOffset): Promise<boolean> {
-    return (await this.#expiryOf(queue, offset)) <= this.#options.expiryTime()
+    return (await this.#scans.expiryOf(queue, offset)) <= this.#options.now()
   }
 
   /** The first message that the topic keeps by time. */
   async #youngFrom({ longerMs }: Keepers, queue: QueueView): Promise<number> {
-    const { reader, expiryTime } = this.#options
+    const { reader, now } = this.#options
     return longerMs === 0
       ? Number.POSITIVE_INFINITY
-      : offsetByTime(reader, queue, millis(Math.max(0, expiryTime() - longerMs)))
+      : offsetByTime(reader, queue, millis(Math.max(0, now() - longerMs)))
   }
 
   releaseCheck(): ReleaseCheck {
     return this.#options.view.releaseCheck(this.#options.isBarred)
   }
 
-  /** The users who are barred from these topics, as far as that affects what the topics keep. */
+  /** The users who are barred from these topics, as far as that affects what the topics keep or owe. */
   barredFrom(topicIds: Iterable<TopicId>): BarredReader[] {
     const { view, isBarred } = this.#options
     const found = new Map<string, BarredReader>()
@@ -146,7 +135,9 @@ export class KeptMessages {
     })
     for (const id of topicIds) {
       const topic = view.topicById(id)
-      if (topic !== undefined) keeping.of(topic)
+      if (topic === undefined) continue
+      keeping.of(topic)
+      keeping.groupsOf(topic)
     }
     return [...found.values()]
   }
@@ -158,13 +149,13 @@ export class KeptMessages {
 
   /** As `stranded`, and also the messages that need no keeping any more, with the reason. */
   async *heldByKeepers(): AsyncGenerator<{ place: QueuePlace; end: UnconsumedEnd | undefined }> {
-    const { view, expiryTime } = this.#options
+    const { view, now } = this.#options
     const all = this.keepers()
     for (const group of new Set([...all.values()].flatMap(({ groups }) => groups ?? []))) {
-      for (const place of Array.from(view.stranded(millis(0), group.id))) {
+      for (const place of Array.from(view.stranded(group.id))) {
         if (all.get(view.queue(place.queue)?.topicId ?? 0)?.groups?.includes(group) !== true) continue
-        const expiresAt = await this.#expiryOf(place.queue, place.offset)
-        yield { place, end: expiresAt > expiryTime() ? undefined : expiresAt === 0 ? 'lost' : 'expired' }
+        const expiresAt = await this.#scans.expiryOf(place.queue, place.offset)
+        yield { place, end: expiresAt > now() ? undefined : expiresAt === 0 ? 'lost' : 'expired' }
       }
     }
   }
@@ -181,82 +172,15 @@ export class KeptMessages {
       const from = await this.keptFrom(keepers, queue)
       const unkept = await this.unkeptAfter(keepers, queue, from)
       const owedFrom = queueOffset(unkept?.end ?? from)
-      bytes += (await this.#bytesFrom(queue, owedFrom)) + (await this.#heldBytes(known, number, owedFrom))
+      bytes +=
+        (await this.#scans.bytesFrom(queue, owedFrom)) + (await this.#heldBytes(known, number, owedFrom))
       if (unkept !== undefined)
         bytes +=
-          (await this.#bytesBetween(queue, from, queueOffset(unkept.start), 1)) + view.uncutBytes(number)
+          (await this.#scans.bytesBetween(queue, from, queueOffset(unkept.start), 1)) +
+          view.uncutBytes(number)
       for (const [at, { start, end }] of releasedAmong(queue, from).entries())
-        bytes -= await this.#bytesBetween(queue, queueOffset(start), queueOffset(end), 3 + 2 * at)
+        bytes -= await this.#scans.bytesBetween(queue, queueOffset(start), queueOffset(end), 3 + 2 * at)
     }
-    return bytes
-  }
-
-  /** The end of the messages from `start` on that have expired or cannot be read. */
-  async #endedFrom(
-    queue: QueueView,
-    start: number,
-    slot: number,
-  ): Promise<{ end: number; reason: UnconsumedEnd }> {
-    const now = this.#options.expiryTime()
-    const results = this.#expired.getOrInsertComputed(queue, () => [])
-    const known = results[slot]
-    const isKnown = known !== undefined && known.start <= start && start <= known.end
-    let { end, nextAt } = isKnown ? known : { end: start, nextAt: 0 }
-    let reason = isKnown && start < end ? known.reason : 'expired'
-    for (const { nextOffset } = queue; nextAt <= now && end < nextOffset;) {
-      end = skipGap(queue.gaps, end)
-      if (end >= nextOffset) break
-      nextAt = await this.#expiryOf(queue.queue, queueOffset(end))
-      if (nextAt === 0) reason = 'lost'
-      if (nextAt <= now) end++
-    }
-    results[slot] = { start, end, nextAt, reason }
-    return { end, reason }
-  }
-
-  /** 0 for a message that was deleted. */
-  async #expiryOf(queue: QueueNumber, offset: QueueOffset): Promise<number> {
-    const { view, reader } = this.#options
-    await reader.pace(ITEM_UNITS)
-    const stored = await reader.read(queue, offset)
-    return stored === undefined ? 0 : expiryIn(view, queue, stored)
-  }
-
-  async #bytesFrom(queue: QueueView, start: QueueOffset): Promise<number> {
-    const { end, laterBytes } = this.#options.view.blockAt(queue.queue, start)
-    return laterBytes + (await this.#measure(queue, { start, end }, 0))
-  }
-
-  /** Reads only the pages of the first and the last block. It uses `slot` and the next slot of `#measure`. */
-  async #bytesBetween(queue: QueueView, start: QueueOffset, end: QueueOffset, slot: number): Promise<number> {
-    const { view } = this.#options
-    const first = view.blockAt(queue.queue, start)
-    if (end <= first.end) return this.#measure(queue, { start, end }, slot)
-    const lastStart = blockOf(end) * BLOCK_OFFSETS
-    const between = first.laterBytes - view.blockAt(queue.queue, queueOffset(lastStart - 1)).laterBytes
-    const head = await this.#measure(queue, { start, end: first.end }, slot)
-    return head + between + (await this.#measure(queue, { start: lastStart, end }, slot + 1))
-  }
-
-  /** The size of a range by its pointers. `slot` selects one of the queue's cached results. */
-  async #measure(queue: QueueView, { start, end }: Interval, slot: number): Promise<number> {
-    const { view, reader } = this.#options
-    const { gaps } = queue
-    const sizes = this.#sizes.getOrInsertComputed(queue, () => [])
-    const known = sizes[slot]
-    const isKnown =
-      known?.start === start && known.end <= end && known.count === countOutside(gaps, start, known.end)
-    let bytes = isKnown ? known.bytes : 0
-    for (const range of rangesOutside(gaps, isKnown ? known.end : start, end)) {
-      for (let at = range.start, row: Uint8Array | undefined; at < range.end; at++) {
-        if (row === undefined || at % QUEUE_PAGE_POINTERS === 0) {
-          await reader.pace(QUEUE_PAGE_POINTERS)
-          row = await reader.page(queue.queue, queueOffset(at))
-        }
-        bytes += (row && view.entryInPage(row, queueOffset(at)))?.size ?? 0
-      }
-    }
-    sizes[slot] = { start, end, bytes, count: countOutside(gaps, start, end) }
     return bytes
   }
 

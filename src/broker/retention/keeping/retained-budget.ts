@@ -13,6 +13,7 @@ import type { LedgerView } from '../../machine/ledger/view.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../../machine/index.ts'
 import type { TopicId } from '../../machine/primitives.ts'
 import type { MachineView } from '../../machine/machine-view.ts'
+import { ownerGroupOf } from '../../machine/retention/owner-group.ts'
 import { requirePendingMemory } from '../../memory-budgets.ts'
 import type { TopicView } from '../../machine/view.ts'
 import type { KeptBytes } from './kept-bytes.ts'
@@ -22,6 +23,9 @@ type LiveSend = Pick<SendRequest, 'messageTypes' | 'count' | 'bytes'>
 
 /** What a send or an append adds. */
 type Growth = Readonly<Record<'timers' | 'halves' | 'bytes', number>>
+
+/** Whether the disk is short of space because of a topic's overdue messages, whose holders do not yield. */
+type FillsDisk = (topicId: TopicId) => boolean
 
 /** An owner whose sends the quota refuses. */
 export interface RefusedOwner {
@@ -39,6 +43,7 @@ export class RetainedBudget {
   readonly account: QuotaAccount
   readonly #view: MachineView
   readonly #bytesMax: () => number
+  readonly #fillsDisk: FillsDisk
   /** The totals of the sends in progress. They count towards every share. Rule: all are 0 without such sends. */
   #timers = 0
   #halves = 0
@@ -48,7 +53,8 @@ export class RetainedBudget {
   readonly #refusedBytes = new Map<QuotaOwner, number>()
 
   /** `bytesMax`: half of the retention size. */
-  constructor(view: MachineView, bytesMax: () => number, kept: KeptBytes) {
+  constructor(view: MachineView, bytesMax: () => number, kept: KeptBytes, fillsDisk: FillsDisk) {
+    this.#fillsDisk = fillsDisk
     this.kept = kept
     this.#view = view
     this.#bytesMax = bytesMax
@@ -72,7 +78,7 @@ export class RetainedBudget {
     return this.#run(growth, async () => {
       const result = await send()
       // A transaction usually commits, and so stops being pending, before a measurement has seen it.
-      if (halves > 0 && this.kept.byTopic.has(topicId)) this.kept.add(topicId, bytes)
+      if (halves > 0 && this.kept.pays(topicId)) this.kept.add(topicId, bytes)
       return result
     })
   }
@@ -80,7 +86,8 @@ export class RetainedBudget {
   /** Charges a send to a topic that keeps its messages. Beyond the share of the topic, returns LIMIT_REACHED instead. */
   tryKeep(topic: TopicView, bytes: number): BrokerError | undefined {
     const { kept } = this
-    if (!kept.isCharged(topic)) return undefined
+    if (!kept.isCharged(topic))
+      return this.#isOverdueTooLarge(topic) ? this.#overdueRefusal(topic) : undefined
     if (this.#admits(topic.id, this.account.bytesOf(topic.id), bytes)) {
       kept.add(topic.id, bytes)
       return undefined
@@ -139,6 +146,7 @@ export class RetainedBudget {
       .filter(({ owner, bytes, overrunBytes }) => {
         if (typeof owner === 'string') return overrunBytes > 0
         const topic = this.#view.topicById(owner)
+        if (topic !== undefined && this.#isOverdueTooLarge(topic)) return true
         if (topic === undefined || !(this.kept.isCharged(topic) || account.pendingBytesOf(owner) > 0))
           return false
         return (
@@ -166,6 +174,20 @@ export class RetainedBudget {
     }
     requirePendingMemory(view, { topicId })
     if (!this.#admits(topicId, this.account.bytesOf(topicId) + this.#bytes, bytes)) this.#refuseBytes('topic')
+  }
+
+  /** Retries are never refused, or a full budget would stop consumers. */
+  #isOverdueTooLarge({ id, name }: TopicView): boolean {
+    if ((this.kept.byTopic.get(id) ?? 0) === 0 || ownerGroupOf(name) !== undefined) return false
+    return this.account.overruns.has(id) || this.#fillsDisk(id)
+  }
+
+  #overdueRefusal({ id, name }: TopicView): BrokerError {
+    this.kept.refresh()
+    const slowest = this.kept.slowestGroupOf(id)
+    const cause = slowest === undefined ? '' : `; consumer group ${slowest} is furthest behind`
+    const text = `topic ${name} has no room left, because slow readers are still owed ${this.kept.byTopic.get(id) ?? 0} bytes of messages that are past their retention: consume or purge them, set the subscription to keep nothing (subscription update --no-keep-unconsumed), or add space${cause}`
+    return new BrokerError('LIMIT_REACHED', text)
   }
 
   /** Whether the growth and the excess of a ledger fit its share. If so, the excess is charged from now on. */

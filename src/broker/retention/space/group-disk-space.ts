@@ -27,6 +27,8 @@ const SUCCESSOR_SHARE = 9 / 8
 const RESCUER_SHARE = 1 / 2
 /** Below this share of the reserve, retention stops waiting for standbys, so it frees space before sends are refused. */
 const SURPLUS_SHARE = 2
+/** A disk is short if it has less than this share of its size free above the reserve, or less than the reserve again. */
+const HEADROOM_SHARE = 1 / 32
 /** Between polls, the members' space is estimated again whenever the log has grown by this share of the reserve. */
 const ESTIMATE_SHARE = 1 / 64
 
@@ -177,9 +179,21 @@ export class GroupDiskSpace {
 
   /** Whether this member and the voters that answer are well above their reserves. */
   get hasSurplus(): boolean {
-    const { own, voters } = this.#options
-    const spaces = [own.space, ...voters().flatMap((id) => this.#known.get(id) ?? [])]
-    return spaces.every((space) => hasShare(space, SURPLUS_SHARE))
+    return this.#voterSpaces.every((space) => hasShare(space, SURPLUS_SHARE))
+  }
+
+  /** What the fullest of these disks lacks for not being short; 0 if none is. Absent readers yield before sends are refused. */
+  get missingBytes(): number {
+    const headroomBytes = HEADROOM_SHARE * this.#options.own.space.totalBytes
+    const missing = this.#voterSpaces.map(
+      ({ freeBytes, reserveBytes }) => reserveBytes + Math.max(reserveBytes, headroomBytes) - freeBytes,
+    )
+    return Math.max(0, ...missing)
+  }
+
+  get #voterSpaces(): DiskSpace[] {
+    const { own, ownId, voters } = this.#options
+    return [own.space, ...voters().flatMap((id) => (id === ownId ? [] : (this.#known.get(id) ?? [])))]
   }
 
   /** Asks the members now. */

@@ -45,11 +45,10 @@ export class LogLimit {
     this.#kept = kept
   }
 
-  /** The move budget for expired messages that groups still need. Without a limit: half of the log, or what is in use. */
+  /** What absent holders may keep together under the limit. */
   get budgetBytes(): number {
-    const { config, retained, view } = this.#options
-    if (config.bytes !== undefined) return moveBudgetBytes(config.bytes, view.pinnedBytes + this.#kept.total)
-    return Math.max(view.movedBytes, Math.floor((retained.span.end - retained.span.start) / 2))
+    const { config, view } = this.#options
+    return moveBudgetBytes(config.bytes ?? Number.POSITIVE_INFINITY, view.pinnedBytes + this.#kept.total)
   }
 
   /** Whether there is enough live data for a rise to copy whole segments and free nothing. */

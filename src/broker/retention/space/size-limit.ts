@@ -7,7 +7,7 @@
 export const LOG_SHARE_MIN = 1 / 2
 /** The log may exceed its live data by this share, so that moving all of that data frees something. */
 const LIVE_SLACK_SHARE = 1 / 8
-/** Expired messages that groups still need get at least this share of the limit. */
+/** The overdue messages of absent holders get at least this share of the limit. */
 const MOVE_BUDGET_SHARE_MIN = 1 / 8
 /** While the floor is late, senders may write these shares of what retention frees, and of what it copies. */
 const FREED_SHARE = 1 / 2

@@ -347,12 +347,11 @@ function ownStanding({ members, config, storage }: MemberFacts): Problem[] {
 const GROUPS_NAMED_MAX = 5
 
 /** Names the consumer groups with the most recent losses, the latest first. */
-export function retentionStatus(broker: Pick<Broker, 'machine' | 'grace' | 'log' | 'room'>): RetentionStatus {
-  const { machine, grace } = broker
+export function retentionStatus(broker: Pick<Broker, 'machine' | 'log' | 'room'>): RetentionStatus {
+  const { machine } = broker
   const losses = machine.losses()
   const latestFirst = [...losses].sort(([, one], [, other]) => other.lastAtMs - one.lastAtMs)
   return {
-    graceRemainingMs: grace.remainingMs,
     losses: losses.get(ALL_GROUPS) ?? NO_LOSSES,
     groups: latestFirst.flatMap(([id]) => machine.groupById(id)?.name ?? []).slice(0, GROUPS_NAMED_MAX),
     mqttLost: machine.mqtt.counters.fields.lost,

@@ -34,8 +34,6 @@ export interface LogOutlook {
   readonly retentionMs: number
   /** The log's share of `retention.bytes`. */
   readonly retentionBytes: number | undefined
-  /** How long deletion by age is still suspended. */
-  readonly graceMs: number
 }
 
 export class DiskForecaster {
@@ -103,7 +101,6 @@ export class DiskForecaster {
         bytes === undefined
           ? undefined
           : Math.max(LOG_SHARE_MIN, share) * bytes + broker.machine.copiedBytesFrom(start),
-      graceMs: broker.grace.remainingMs,
     })
     const isFilling = fullInMs <= Number.MAX_SAFE_INTEGER
     return { writtenBytesPerSecond: 1000 * bytesPerMs, ...(isFilling && { fullInMs: Math.round(fullInMs) }) }
@@ -183,7 +180,7 @@ export function timeUntilFull(outlook: LogOutlook): number {
   if (isCapped || bytesPerMs <= 0) return Infinity
   // A segment expires with its last entry.
   const keptMs = outlook.retentionMs + segmentBytes / bytesPerMs
-  const firstDeletionMs = Math.max(0, outlook.graceMs, keptMs - ageMs)
+  const firstDeletionMs = Math.max(0, keptMs - ageMs)
   const roomThen = roomBytes - bytesPerMs * firstDeletionMs
   if (roomThen <= 0) return roomBytes / bytesPerMs
   const netBytesPerMs = bytesPerMs - logBytes / ageMs

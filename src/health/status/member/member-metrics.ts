@@ -265,11 +265,6 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
       broker.machine.missedInAll,
     ),
     counter(
-      'given_up_messages_total',
-      'Messages in flight or parked that retention had no space to relocate.',
-      broker.retention.givenUp,
-    ),
-    counter(
       'purged_messages_total',
       'Messages that topic purges deleted.',
       broker.retention.purge.purgedMessages,
@@ -285,11 +280,6 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
       { labels: { kind: 'dead_letter' }, value: losses.deadLetters },
       { labels: { kind: 'mqtt' }, value: broker.machine.mqtt.counters.fields.lost },
     ]),
-    gauge(
-      'retention_grace_remaining_seconds',
-      'How long deletion by age is still suspended after an outage.',
-      broker.grace.remainingMs / 1000,
-    ),
     counter(
       'expired_messages_total',
       'Messages whose time to live expired before delivery.',

@@ -1,9 +1,6 @@
 /**
- * The grace period after an outage, during which nothing is deleted by age. An outage is log time without a leader
- * (`pausedMs`): downtime, the age of a restored backup, or a forward step of all clocks.
- *
- * Expiry is suspended from the entry that reveals an outage, so no command can run ahead of the protection. The leader
- * then decides from its configuration how long the grace period lasts, and records that with `setGrace`.
+ * The grace period of the levels below `OVERDUE_LEVEL`, during which the entries of ledgers do not expire. It begins with the entry
+ * that reveals an outage, which is log time without a leader (`pausedMs`), and lasts until the time that `setGrace` records.
  *
  * Grace row: u8 version, u64 reviewed paused ms, u64 ends at.
  */
@@ -11,6 +8,7 @@ import { Reader, type Writer } from '../../../base/bytes.ts'
 import { OUTAGE_MS_MIN } from '../../../base/limits.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_GRACE } from '../rows/tables.ts'
+import { LEGACY_RETENTION } from './legacy.ts'
 
 /** The leader's latest decision. */
 export interface Grace {
@@ -25,15 +23,18 @@ export interface SetGrace extends Grace {
   readonly type: 'setGrace'
 }
 
-/** The outage that no decision covers yet; 0 while it is shorter than `OUTAGE_MS_MIN`. */
-export function unreviewedOutageMs(grace: Grace, pausedMs: number): number {
-  const outageMs = pausedMs - grace.reviewedPausedMs
-  return outageMs >= OUTAGE_MS_MIN ? outageMs : 0
+interface GraceState {
+  readonly level: number
+  readonly grace: Grace
+  readonly timeWithLeader: number
+  readonly pausedMs: number
 }
 
-/** Whether deletion by age is suspended at `timeWithLeader`, after `pausedMs` without a leader. */
-export function isExpirySuspended(grace: Grace, timeWithLeader: number, pausedMs: number): boolean {
-  return unreviewedOutageMs(grace, pausedMs) > 0 || timeWithLeader < grace.endsAt
+export function isInGrace(state: GraceState): boolean {
+  const legacy = LEGACY_RETENTION[state.level]
+  if (legacy?.hasGrace !== true || legacy.omitsGrace) return false
+  const { grace, timeWithLeader, pausedMs } = state
+  return pausedMs - grace.reviewedPausedMs >= OUTAGE_MS_MIN || timeWithLeader < grace.endsAt
 }
 
 /** The decision as a row, which exists from the first `setGrace` on. */

@@ -1,0 +1,77 @@
+/** One measurement of the overdue messages, by holder and by topic. Pure. */
+import type { TopicId } from '../../machine/commands.ts'
+import { NEVER } from '../../machine/subscription/progress.ts'
+import type { Holder } from './holders.ts'
+
+/** What one holder is owed in one queue. */
+export interface QueueShare {
+  readonly holder: Holder
+  /** The overdue messages, and their size. */
+  readonly messages: number
+  readonly bytes: number
+  /** The size with the messages that are not due yet. */
+  readonly backlogBytes: number
+}
+
+/** What one holder is owed in all queues. */
+export interface Holding extends QueueShare {
+  /** The holder has made no progress for the retention time, so it yields when space is short. */
+  readonly isAbsent: boolean
+}
+
+export class OverdueAccount {
+  static readonly EMPTY = new OverdueAccount([], NEVER)
+  readonly absentSince: number
+  /** The largest first. */
+  readonly holdings: readonly Holding[]
+  /** The size of all overdue messages. A message that several holders are owed counts once. */
+  readonly bytes: number
+  /** The size of what progressing holders are owed. Only this counts toward the quota, so an absent one refuses no send. */
+  readonly chargedByTopic: ReadonlyMap<TopicId, number>
+  readonly #queues: readonly (readonly QueueShare[])[]
+
+  /** Rule: the shares of one queue end at the same offset, so the largest includes the others. */
+  constructor(queues: readonly (readonly QueueShare[])[], absentSince: number) {
+    this.#queues = queues
+    this.absentSince = absentSince
+    const isAbsent = ({ progressedAt }: Holder): boolean => progressedAt <= Math.max(NEVER, absentSince)
+    const byHolder = Map.groupBy(queues.flat(), ({ holder }) => holder.key)
+    this.holdings = Array.from(byHolder.values(), (shares) => shares.reduce(sumOf))
+      .map((sum) => ({ ...sum, isAbsent: isAbsent(sum.holder) }))
+      .sort((one, other) => other.bytes - one.bytes)
+    this.bytes = this.bytesWithout(new Set())
+    const charged = new Map<TopicId, number>()
+    for (const shares of queues) {
+      const bytes = largestBytes(shares.filter(({ holder }) => !isAbsent(holder)))
+      const topicId = shares[0]?.holder.topicId
+      if (bytes > 0 && topicId !== undefined) charged.set(topicId, (charged.get(topicId) ?? 0) + bytes)
+    }
+    this.chargedByTopic = charged
+  }
+
+  /** The size of the overdue messages that remain if these holders yield. */
+  bytesWithout(keys: ReadonlySet<string>): number {
+    return this.#queues.reduce(
+      (sum, shares) => sum + largestBytes(shares.filter(({ holder }) => !keys.has(holder.key))),
+      0,
+    )
+  }
+
+  /** The progressing holder that is owed the most in a topic. */
+  slowestIn(topicId: TopicId): Holder | undefined {
+    return this.holdings.find(({ holder, isAbsent }) => !isAbsent && holder.topicId === topicId)?.holder
+  }
+}
+
+function largestBytes(shares: readonly QueueShare[]): number {
+  return Math.round(shares.reduce((largest, { bytes }) => Math.max(largest, bytes), 0))
+}
+
+function sumOf(one: QueueShare, other: QueueShare): QueueShare {
+  return {
+    holder: one.holder,
+    messages: one.messages + other.messages,
+    bytes: one.bytes + other.bytes,
+    backlogBytes: one.backlogBytes + other.backlogBytes,
+  }
+}
