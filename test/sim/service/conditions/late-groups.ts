@@ -76,7 +76,6 @@ export class LateGroups implements Condition {
     }
   }
 
-  /** During a grace period, nothing expires. */
   async #expire(name: string): Promise<void> {
     const cluster = this.#cluster
     const retain = (retentionMs: number): Promise<unknown> =>

@@ -47,7 +47,6 @@ export class TopicQuotas implements Condition {
   async whenQuiet(): Promise<void> {
     const cluster = this.#cluster
     const retentionMs = cluster.settings.retention.hours * HOUR_MS
-    await cluster.operator.set('retention.graceHours', 0)
     await this.#exceedSize()
     await cluster.during('a quiet retention time', async () => {
       if (retentionMs <= RETENTION_MS) await cluster.sleep(retentionMs)

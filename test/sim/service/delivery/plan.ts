@@ -104,8 +104,7 @@ export function drawDeliverySettings(
     ...drawServiceSettings(seed),
     nodeCount: isFull ? 3 : drawn.includes('upgrade') ? 2 : 1,
     faults,
-    // A grace period would last for hours of simulated time.
-    retention: { hours: 72, bytes, awayBytes: 0, graceHours: 0 },
+    retention: { hours: 72, bytes, awayBytes: 0 },
     linkUs: prng.pick(profile === 'year' ? [300] : [300, 3000]),
     syncUs: prng.pick([200, 1000]),
     upgradeMs: 0,

@@ -163,13 +163,12 @@ export class Group {
     return this.world.leaderOf(this.cluster)?.parts?.broker
   }
 
-  /** Nothing expires until the leader has noticed a step of the clocks, and has decided on a grace period. */
+  /** Nothing expires until the leader has noticed a step of the clocks. */
   async untilCurrent(): Promise<void> {
     const { wallMs } = this
     await this.until('log time follows the clocks', () => {
       this.#leading?.time.poke()
-      this.#leading?.grace.poke()
-      return (this.#leading?.grace.expiryTime() ?? 0) >= wallMs - 1000
+      return (this.#leading?.now() ?? 0) >= wallMs - 1000
     })
   }
 
