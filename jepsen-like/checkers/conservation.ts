@@ -71,8 +71,6 @@ export interface ConservationHistory {
   readonly deliveries: readonly Delivery[]
   /** A message without a removal is still in the log, so retention cannot have taken it. */
   readonly removals: readonly Removal[]
-  /** Each long outage up to the end of the grace period after it. No message reaches its retention time in one. */
-  readonly gracePeriods?: readonly Period[]
 }
 
 /** The configured retention, and the minimum evidence for a verdict. */
@@ -111,7 +109,6 @@ export function checkConservation(
   rules: ConservationRules,
 ): ConservationFindings {
   const removals = new Map(history.removals.map((removal) => [removal.key, removal]))
-  const { gracePeriods = [] } = history
   const counts = { delivered: 0, deadLettered: 0, expired: 0, undrained: 0 }
   const lost: Loss[] = []
   for (const subscription of history.subscriptions) {
@@ -132,11 +129,7 @@ export function checkConservation(
           continue
         }
         const reached = firstAfter([drain, ...emptyPolls], message.owedMs) ?? drain
-        const reason = whyNotExpired(
-          message,
-          { removal: removals.get(key), drain, reached, gracePeriods },
-          rules,
-        )
+        const reason = whyNotExpired(message, { removal: removals.get(key), drain, reached }, rules)
         if (reason === undefined) counts.expired++
         else lost.push({ key, group, description: `${key} of ${topic} never reached ${group}: ${reason}` })
       }
@@ -153,7 +146,6 @@ interface Evidence {
   readonly drain: Period
   /** The first period in which the group read past it. */
   readonly reached: Period
-  readonly gracePeriods: readonly Period[]
 }
 
 /** Of the periods that began at or after a time, the one that ended first. */
@@ -168,13 +160,12 @@ function firstAfter(periods: readonly Period[], timeMs: number): Period | undefi
  */
 function whyNotExpired(
   { sentMs, availableMs = sentMs, segmentStart }: OwedMessage,
-  { removal, drain, reached, gracePeriods }: Evidence,
+  { removal, drain, reached }: Evidence,
   { retentionMs, retentionBytes = Number.POSITIVE_INFINITY, clockErrorMs }: ConservationRules,
 ): string | undefined {
   if (removal === undefined) return 'it is still in the log'
   const goneMs = Math.min(removal.atMs, drain.endMs)
-  const grace = gracePeriods.find(({ startMs, endMs }) => startMs <= goneMs && goneMs < endMs - clockErrorMs)
-  const ageMs = Math.max(0, Math.round((grace?.startMs ?? goneMs) - Math.max(sentMs, availableMs)))
+  const ageMs = Math.max(0, Math.round(goneMs - Math.max(sentMs, availableMs)))
   if (ageMs + clockErrorMs >= retentionMs) return undefined
   const age = `it was gone at an age of ${ageMs} ms, with a retention of ${retentionMs} ms`
   if (removal.atMs <= reached.endMs) {

@@ -159,9 +159,7 @@ export const RETENTION_CHECK_MS = 10_000
 export const MOVED_BYTES_TARGET = 64 * KIB
 /** As RocketMQ's fileReservedTime. */
 export const RETENTION_HOURS_DEFAULT = 72
-/** The grace period after an outage, unless the retention time is shorter. */
-export const RETENTION_GRACE_HOURS_DEFAULT = 24
-/** Less time without a leader starts no grace period. Applying depends on it: a change needs a new format level. */
+/** Below format level 19, less time without a leader starts no grace period. Applying depends on it, so it must not change. */
 export const OUTAGE_MS_MIN = 10_000
 /** Extra log that is retained for lagging members. */
 export const RETENTION_AWAY_BYTES = 1024 * MIB

@@ -15,6 +15,7 @@ import { expandPath, expandValue, holdsData } from './expansion.ts'
 import { parseProperties, propertyLines, unquoted } from './properties.ts'
 import { delayLevels } from './remoting-schema.ts'
 import { name as groupName } from './value-types.ts'
+import { OBSOLETE_KEYS } from './removed-keys.ts'
 
 /** A RocketMQ key that sets one key of a member. */
 export interface DirectKey {
@@ -113,6 +114,7 @@ export function translateBrokerConf(text: string, file: string, env: Environment
     ),
     ...(isSingleMaster ? ['brokerIP2', 'haListenPort'] : []),
     ...ownKeys,
+    ...OBSOLETE_KEYS.keys(),
   ]
   const metrics: Override[] = []
   if (expanded('metricsExporterType')?.toUpperCase() === 'PROM') {

@@ -28,6 +28,7 @@ import { resolveAmqp } from './amqp-schema.ts'
 import { resolveMqtt } from './mqtt-schema.ts'
 import { isProperties } from './properties.ts'
 import { resolveRemoting } from './remoting-schema.ts'
+import { OBSOLETE_KEYS, withoutRemovedKeys } from './removed-keys.ts'
 import { parseYaml } from './yaml-reader.ts'
 
 /** Without keys, these sections would silently leave a server open, so they are refused. */
@@ -289,6 +290,11 @@ function validate<Schema extends z.ZodType>(
   let input = overrides.reduce((result, { path, value }) => withValueAt(result, path, value), written)
   const faults: string[] = []
   const warnings = overriddenWarnings(written, overrides, file)
+  for (const [name, reason] of OBSOLETE_KEYS) {
+    if (valueAt(input, name.split('.')) === undefined) continue
+    warnings.push(`${file}: key "${name}" has no effect: ${reason}`)
+    input = withoutRemovedKeys(input, OBSOLETE_KEYS)
+  }
   for (const { path, name, type } of configKeys(schema)) {
     const value = valueAt(input, path)
     if (value === undefined) continue

@@ -145,9 +145,6 @@ const retention = section({
   hoursMax: numberSetting('retention.hoursMax').optional(),
   bytes: numberSetting('retention.bytes').optional(),
   awayBytes: numberSetting('retention.awayBytes').default(DEFAULTS.retention.awayBytes),
-  graceHours: numberSetting('retention.graceHours')
-    .optional()
-    .meta({ defaultText: '24h, or `retention.hours` if less' }),
 })
 
 const transactions = section({

@@ -127,8 +127,6 @@ export interface RetentionConfig {
    * back. 0: nothing waits for them.
    */
   readonly awayBytes: number
-  /** How long nothing is deleted by age after a long outage; 0: no grace period. Default: 24, or `hours` if less. */
-  readonly graceHours?: number | undefined
 }
 
 /** When producers are asked about transactions that nobody ended. */

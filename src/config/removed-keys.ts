@@ -1,6 +1,6 @@
 /**
- * The keys that earlier releases had. A server refuses each with its upgrade step. The operator's commands pass over them,
- * because they read the files that those releases generated, in order to replace them.
+ * The keys that earlier releases had. A server refuses each with its upgrade step, unless the operator has nothing to decide.
+ * The operator's commands pass over them, because they read the files that those releases generated, in order to replace them.
  */
 import { stringify } from 'yaml'
 import { isMapping, valueAt, withNestedKeys, withValueAt } from './config-keys.ts'
@@ -15,12 +15,19 @@ export const REMOVED_KEYS: ReadonlyMap<string, string> = new Map([
   ['metrics.auth', 'with "auth.mode: enforce", the metrics always require a user. Remove this key'],
 ])
 
+/** By key, why it has no effect. A server only warns of these. */
+export const OBSOLETE_KEYS: ReadonlyMap<string, string> = new Map([
+  ['retention.graceHours', 'messages stay for their readers after an outage, as at any other time'],
+])
+
 /** The nested `keys` without the removed ones. A section that had only removed keys is left out. */
-export function withoutRemovedKeys(keys: unknown, prefix = ''): unknown {
+export function withoutRemovedKeys(keys: unknown, removed = REMOVED_KEYS, prefix = ''): unknown {
   if (!isMapping(keys)) return keys
   const entries = Object.entries(keys)
   const kept = entries.flatMap(([key, value]) => {
-    const rest = REMOVED_KEYS.has(prefix + key) ? undefined : withoutRemovedKeys(value, `${prefix}${key}.`)
+    const rest = removed.has(prefix + key)
+      ? undefined
+      : withoutRemovedKeys(value, removed, `${prefix}${key}.`)
     return rest === undefined ? [] : [[key, rest] as const]
   })
   return prefix !== '' && entries.length > 0 && kept.length === 0 ? undefined : Object.fromEntries(kept)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { parseBrokerConfig, parseNamesrvConfig } from '../../src/config/config-file.ts'
+import { parseBrokerConfig, parseNamesrvConfig, resolveBrokerConfig } from '../../src/config/config-file.ts'
 import { withoutRemovedKeys, withoutRemovedLines } from '../../src/config/removed-keys.ts'
 import { CERTIFICATE_DAYS } from '../../src/rpc/tls/authority.ts'
 
@@ -29,4 +29,16 @@ test('settings lose a section only if it had nothing else', () => {
     remoting: null,
   }
   expect(withoutRemovedKeys(settings)).toEqual({ metrics: { labelSetsMax: 0 }, mqtt: {}, remoting: null })
+})
+
+test.each([
+  `${MEMBER}retention: { graceHours: 0 }`,
+  `${MEMBER}retention.graceHours: 1d\nretention.hours: 72`,
+  'brokerName=b\nbrokerIP1=127.0.0.1\nstorePathRootDir=/d\nretention.graceHours=0',
+])('a member starts with an obsolete key, and warns once: %j', (text) => {
+  const { config, warnings } = resolveBrokerConfig(text, 'file', { env: {} })
+  expect(config.retention).toEqual(parseBrokerConfig(MEMBER, 'file').retention)
+  expect(warnings.filter((one) => one.includes('graceHours'))).toEqual([
+    expect.stringContaining('file: key "retention.graceHours" has no effect'),
+  ])
 })

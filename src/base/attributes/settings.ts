@@ -73,8 +73,8 @@ export const GROUP_SETTINGS = {
     max: UNBOUNDED,
     label: { en: 'Retention size', zh: '保留大小' },
     help: {
-      en: 'The oldest segments are deleted while the data directory is larger.',
-      zh: '数据目录超过此大小时，最旧的日志段会被删除。',
+      en: 'While the data directory is larger, the oldest messages are deleted, except those that are kept or owed to a progressing reader.',
+      zh: '数据目录超过此大小时，最旧的消息会被删除；被保留的消息，以及仍有进展的消费者尚未消费的消息除外。',
     },
   },
   'retention.awayBytes': {
@@ -86,17 +86,6 @@ export const GROUP_SETTINGS = {
     help: {
       en: 'Additional log that is kept for absent or lagging members.',
       zh: '为离线或落后的成员额外保留的日志。',
-    },
-  },
-  'retention.graceHours': {
-    ...GROUP,
-    kind: 'hours',
-    min: 0,
-    max: 1_000_000,
-    label: { en: 'Grace period', zh: '宽限期' },
-    help: {
-      en: 'How long deletion by age is suspended after a long outage.',
-      zh: '长时间停机后，暂停按时间删除的时长。',
     },
   },
   'topics.autoCreate': {

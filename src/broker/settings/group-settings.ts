@@ -4,11 +4,7 @@ import {
   type GroupSettingKey,
   type SettingChange,
 } from '../../base/attributes/settings.ts'
-import {
-  RETENTION_GRACE_HOURS_DEFAULT,
-  MESSAGE_BODY_BYTES_MAX,
-  RAISED_BODY_BYTES_MAX,
-} from '../../base/limits.ts'
+import { MESSAGE_BODY_BYTES_MAX, RAISED_BODY_BYTES_MAX } from '../../base/limits.ts'
 import {
   type AmqpConfig,
   type BrokerConfig,
@@ -162,20 +158,15 @@ function valuesOf(
   stored: (key: GroupSettingKey) => number | undefined,
 ): Values {
   const { retention, transactions, remoting } = config
-  const hours = stored('retention.hours') ?? retention.hours
   const createsTopics = stored('topics.autoCreate') ?? Number(config.topics.autoCreate)
   // A group that 1.2.0 or an earlier release founded has no record, and has isolated only if its files said so.
   const isolatesByDefault = isFoundingLevel(level) || level >= RECORDED_NAMESPACES_LEVEL
   const isolates = stored('namespaces.isolate') ?? Number(config.namespaces?.isolate ?? isolatesByDefault)
   return {
-    'retention.hours': hours,
+    'retention.hours': stored('retention.hours') ?? retention.hours,
     'retention.hoursMax': stored('retention.hoursMax') ?? retention.hoursMax,
     'retention.bytes': stored('retention.bytes') ?? retention.bytes,
     'retention.awayBytes': stored('retention.awayBytes') ?? retention.awayBytes,
-    'retention.graceHours':
-      stored('retention.graceHours') ??
-      retention.graceHours ??
-      Math.min(hours, RETENTION_GRACE_HOURS_DEFAULT),
     'topics.autoCreate': createsTopics,
     'remoting.autoCreateTopics':
       stored('remoting.autoCreateTopics') ??
@@ -212,9 +203,6 @@ function retentionOf(settings: GroupSettings): RetentionConfig {
     },
     get awayBytes() {
       return settings.value('retention.awayBytes')
-    },
-    get graceHours() {
-      return settings.value('retention.graceHours')
     },
   }
 }

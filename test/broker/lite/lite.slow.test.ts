@@ -173,7 +173,6 @@ test('dead letters of lite topics that nobody reads keep nobody from what is his
 /** The log loses what is older than an hour. */
 const HOUR = { ...LONG_TICKS, segmentBytes: 1 << 17, retention: { hours: 1, bytes: undefined, awayBytes: 0 } }
 /** For tests that skip time by an outage. */
-const NO_GRACE = { ...HOUR, retention: { ...HOUR.retention, graceHours: 0 } }
 
 /** Lets three hours pass in which other messages fill the log. */
 async function passHours({ sim }: LiteWorld): Promise<void> {
@@ -197,7 +196,7 @@ test('what a client left in a lite topic that nobody reads any more goes with th
   await passHours(world)
   world.sim.crash(new Prng(3))
   world.sim.clock.advance(LITE_IDLE_MS)
-  const later = await LiteWorld.start({ ...NO_GRACE, after: world.sim })
+  const later = await LiteWorld.start({ ...HOUR, after: world.sim })
   await later.sim.run(20_000, 1_000)
   expect(later.liteTopics).toEqual([])
 })
@@ -275,7 +274,7 @@ test('a lite topic that nobody needs for a month ends, and begins anew with the 
   await world.sync('one', ['left'], { action: 'remove' })
   world.sim.crash(new Prng(3))
   world.sim.clock.advance(LITE_IDLE_MS)
-  const later = await LiteWorld.start({ retention: NO_GRACE.retention, after: world.sim })
+  const later = await LiteWorld.start({ retention: HOUR.retention, after: world.sim })
   await runWith(later, 'one', 20_000)
   expect(later.liteTopics).toEqual(['full', 'used'])
   const results = await later.send('left', ['l1'])

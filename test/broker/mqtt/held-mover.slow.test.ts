@@ -25,7 +25,7 @@ const RESERVE_BYTES = 1 << 22
 const BY_TIME = {
   segmentBytes: SEGMENT_BYTES,
   diskReserveBytes: RESERVE_BYTES,
-  retention: { hours: 1, bytes: undefined, awayBytes: 0, graceHours: 0 },
+  retention: { hours: 1, bytes: undefined, awayBytes: 0 },
 }
 /** More than a page of pointers. */
 const BACKLOG = Array.from({ length: 140 }, (_, at) => String(at))

@@ -13,7 +13,7 @@ import { SimKv } from '../../support/simulated/sim-kv.ts'
 import { storedFor } from '../../support/stored.ts'
 import { QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
 
-const RETENTION = { hours: 72, graceHours: 0, bytes: 4 * SEGMENT_BYTES, awayBytes: 0 }
+const RETENTION = { hours: 72, bytes: 4 * SEGMENT_BYTES, awayBytes: 0 }
 const COUNT = 300
 const HELD = [3, 7, 290]
 const { signal } = new AbortController()

@@ -110,7 +110,6 @@ test('a default that follows another key follows its value in effect', () => {
     settings.source(key),
   ]
   expect(shown(after({}), 'retention.hours')).toEqual([5, 'set'])
-  expect(shown(after({}), 'retention.graceHours')).toEqual([5, 'default'])
   expect(shown(after({}), 'remoting.autoCreateTopics')).toEqual([1, 'default'])
   expect(shown(after({ autoCreateTopics: false }), 'remoting.autoCreateTopics')).toEqual([0, 'file'])
 })
@@ -126,4 +125,13 @@ test.each([
     setting: (_scope, _name, key) => (key === 'messages.bodyBytesMax' ? bytes : undefined),
   })
   expect(settings.decodedBodyBytesMax).toBe(mebibytes * 2 ** 20)
+})
+
+test('a key that only an earlier release knows can be copied from another group, and is not listed', async () => {
+  const sim = await SimBroker.start({ ...LONG_TICKS, retention: RETENTION })
+  const stored = { scope: 'group', name: '', key: 'retention.graceHours', value: 0 } as const
+  await change(sim, [stored])
+  // The groups of a cluster compare these rows, and one of 1.2.0 still has this one.
+  expect(sim.broker.machine.settings()).toContainEqual(stored)
+  expect((await sim.finish(operationsOf(sim).list())).map(({ key }) => key)).not.toContain(stored.key)
 })

@@ -9,7 +9,7 @@ import { AmqpWorld, settleOf } from '../support/amqp-world.ts'
 import { numbered, QUEUE, RetentionWorld } from '../support/retention-world.ts'
 import { COMMAND_KINDS } from '../../../src/broker/machine/codec/command-encode.ts'
 
-const OPTIONS = { retention: { hours: 20_000 / HOUR_MS, graceHours: 0, awayBytes: 0 } }
+const OPTIONS = { retention: { hours: 20_000 / HOUR_MS, awayBytes: 0 } }
 const PAID = numbered('paid', 6)
 const PLACE = { topic: 't', queueId: 0 }
 const tag = (expression) => parseFilter('tag', expression)

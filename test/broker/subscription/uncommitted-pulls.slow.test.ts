@@ -6,9 +6,9 @@ import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.
 import { classicMember } from '../../sim/service/clients/classic-session.ts'
 import { numbered, QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
 
-const SMALL_QUOTA = { retention: { hours: 72, bytes: 10 * SEGMENT_BYTES, graceHours: 0, awayBytes: 0 } }
+const SMALL_QUOTA = { retention: { hours: 72, bytes: 10 * SEGMENT_BYTES, awayBytes: 0 } }
 
-async function start(options = { retention: { hours: 20_000 / HOUR_MS, graceHours: 0, awayBytes: 0 } }) {
+async function start(options = { retention: { hours: 20_000 / HOUR_MS, awayBytes: 0 } }) {
   const world = await RetentionWorld.start(options)
   const { sim } = world
   await sim.finish(sim.admin.updateTopic({ name: 't', keepUnconsumed: true }))

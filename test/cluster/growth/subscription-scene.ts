@@ -10,7 +10,7 @@ import { World } from './world.ts'
 export const atLevel = (level) => ({
   peerLevels: { peers: () => [2], levelOf: () => (typeof level === 'function' ? level() : level) },
 })
-const retention = { hours: 20_000 / HOUR_MS, graceHours: 0, awayBytes: 0 }
+const retention = { hours: 20_000 / HOUR_MS, awayBytes: 0 }
 export const ROUND_MS = 12_000
 export const RETENTION_MS = 50_000
 export const RESERVE_BYTES = 1024 * 1024

@@ -319,7 +319,7 @@ describe('joined groups', () => {
         },
       ],
     })
-    const retention = { graceRemainingMs: 0, losses: null, groups: ['secret', 'open'] }
+    const retention = { losses: null, groups: ['secret', 'open'] }
     network.node(2).status = { ...network.node(2).status, ...fields, retention }
     expect(JSON.stringify(await network.status(1))).toContain('secret')
     const isOpen = (name: string): boolean => name !== 'secret'

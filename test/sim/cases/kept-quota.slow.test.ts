@@ -18,7 +18,7 @@ import { MqttWorld, publicationOf } from '../../broker/support/mqtt-world.ts'
 import { RetentionWorld, SEGMENT_BYTES } from '../../broker/support/retention-world.ts'
 
 /** The quota holds 15 large messages. */
-const OPTIONS = { retention: { hours: 72, graceHours: 0, bytes: 8 * SEGMENT_BYTES, awayBytes: 0 } }
+const OPTIONS = { retention: { hours: 72, bytes: 8 * SEGMENT_BYTES, awayBytes: 0 } }
 const ALL_OK = { t: true, delayed: true, transaction: true, jms: true, will: true }
 const ONLY_T_REFUSED = { ...ALL_OK, t: false }
 let serial = 0

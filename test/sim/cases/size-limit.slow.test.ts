@@ -15,7 +15,7 @@ import { AmqpWorld, sendOf } from '../../broker/support/amqp-world.ts'
 import { MqttWorld, publishOf } from '../../broker/support/mqtt-world.ts'
 import { numbered, RetentionWorld, SEGMENT_BYTES } from '../../broker/support/retention-world.ts'
 
-const RETENTION = { hours: 72, graceHours: 0, bytes: undefined, awayBytes: 0 }
+const RETENTION = { hours: 72, bytes: undefined, awayBytes: 0 }
 const OPTIONS = { ...LONG_TICKS, retention: RETENTION }
 const DAY_MS = 86_400_000
 let serial = 0

@@ -6,7 +6,7 @@ import { SettingsOperations } from '../../../src/broker/settings/settings-operat
 import { RetentionWorld, SEGMENT_BYTES } from '../../broker/support/retention-world.ts'
 import { delayed, message, requestKey } from '../../support/simulated/sim-broker.ts'
 
-const RETENTION = { hours: 72, graceHours: 0, bytes: 8 * SEGMENT_BYTES, awayBytes: 0 }
+const RETENTION = { hours: 72, bytes: 8 * SEGMENT_BYTES, awayBytes: 0 }
 const LOWERED = { retention: { ...RETENTION, hours: 24 } }
 const LOWER = [{ scope: 'group', name: '', key: 'retention.hours', value: 24 }] as const
 let serial = 0

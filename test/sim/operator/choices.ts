@@ -42,7 +42,7 @@ export const STARTS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Each directory edits a setting of its own, so that a file that undoes another's edit lowers a value. */
-const SETTINGS = { conf: 'hours', copy: 'graceHours' }
+const SETTINGS = { conf: 'hours', copy: 'hoursMax' }
 
 export function choicesIn(world: World): string[] {
   const steps = [

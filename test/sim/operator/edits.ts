@@ -22,7 +22,7 @@ export function firstFile(hosts: Hosts): string {
     version: 1,
     cluster: 'shop',
     security: 'open',
-    settings: { log: { segmentBytes: SEGMENT_BYTES }, retention: { hours: 100, graceHours: 10 } },
+    settings: { log: { segmentBytes: SEGMENT_BYTES }, retention: { hours: 100, hoursMax: 1000 } },
     hostSets: [{ ...hosts, data: `${MOUNT}/dledger`, groups: [{ name: 'g0', layout: 'single' }] }],
   })
 }

@@ -901,7 +901,7 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     [
       'in copy replace b,c with g,h; deploy copy',
       'restore copy --from /backups --without-host a --site east',
-      'in copy raise graceHours; deploy copy --without-host a',
+      'in copy raise hoursMax; deploy copy --without-host a',
     ],
   ],
   [
@@ -921,7 +921,7 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'failover copy --to west; killed before d: follow g1',
       'in copy replace b,c with g,h; deploy copy',
       'restore copy --from /backups --without-host a --site east',
-      'in copy raise graceHours; deploy copy --without-host a',
+      'in copy raise hoursMax; deploy copy --without-host a',
     ],
   ],
   [
@@ -975,7 +975,7 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     [
       'in conf replace b,c with g,h; deploy conf; killed before h: install member-g1.yaml #2',
       'replace the disk of a,g,h',
-      'in copy raise graceHours; deploy copy',
+      'in copy raise hoursMax; deploy copy',
     ],
   ],
   [

@@ -153,11 +153,9 @@ async function restartWhileParked(context: EpisodeContext): Promise<void> {
   await context.cluster.sleep(40_000)
 }
 
-/** Stops the whole group for longer than the retention time. Age-based expiry is then suspended for one retention time. */
+/** Stops the whole group for longer than the retention time. */
 function outage(context: EpisodeContext): Promise<void> {
-  const { cluster, clients } = context
-  const startMs = cluster.nowMs
-  clients.gracePeriods.push({ startMs, endMs: startMs + OUTAGE_MS + RETENTION_MS })
+  const { cluster } = context
   return cluster.during('long outage', () =>
     restart(context, cluster.members, () => cluster.sleep(OUTAGE_MS)),
   )

@@ -79,7 +79,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     ],
     [
       'forgets transactions that commit between measurements',
-      'if (halves > 0 && this.kept.byTopic.has(topicId)) this.kept.add(topicId, bytes)',
+      'if (halves > 0 && this.kept.pays(topicId)) this.kept.add(topicId, bytes)',
       '',
     ],
   ]),

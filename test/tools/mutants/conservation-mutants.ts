@@ -37,21 +37,14 @@ const BUGS: readonly Bug[] = [
   [
     'broker/retention/floor/message-mover.ts',
     'trims a queue of young messages instead of moving a due message in it',
-    'if (offset < (expiredEnds.get(queue) ?? 0)) continue',
-    `if (offset < (expiredEnds.get(queue) ?? 0)) continue
-        await this.#log.propose(encodeCommand({ type: 'trim', queues: [{ queue, minOffset: queueOffset(offset + 1) }] }))`,
+    'if (pointer !== undefined && (await this.#move(place, pointer))) count++',
+    `await this.#log.propose(encodeCommand({ type: 'trim', queues: [{ queue: place.queue, minOffset: place.offset + 1 }] }))`,
   ],
   [
     'broker/machine/rows/load-rows.ts',
     'lets retention take parked messages after a restart',
     'if (lane.open.length === 0) lane.freeSince = state.timeWithLeader',
     '',
-  ],
-  [
-    'broker/retention/retention-grace.ts',
-    'deletes the backlog as soon as the group is back from a long outage',
-    'timeWithLeader, pausedMs) ? millis(0) : now',
-    'timeWithLeader, pausedMs) ? millis(now) : now',
   ],
   [
     'backup/backup-save.ts',

@@ -101,7 +101,6 @@ retention:
   hoursMax: true
   bytes: true
   awayBytes: true
-  graceHours: true
 transactions:
   checkAfterMs: true
   checkIntervalMs: true

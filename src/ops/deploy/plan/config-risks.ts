@@ -1,5 +1,4 @@
 /** Finds the keys in which a new configuration is less secure than the installed one, or keeps fewer messages. Pure. */
-import { RETENTION_GRACE_HOURS_DEFAULT } from '../../../base/limits.ts'
 import {
   AUTH_MODES,
   type BrokerConfig,
@@ -166,24 +165,20 @@ const RETENTION_RULES = [
     'retention.hours',
     (c) => c.retention.hours,
     shrinks,
-    'older messages are deleted, consumed or not',
+    'older messages are deleted unless a reader is owed them, and absent readers yield sooner',
+  ),
+  retentionRule(
+    'retention.hoursMax',
+    (c) => c.retention.hoursMax,
+    shrinks,
+    'older messages are deleted, consumed or not, unless their topic keeps them longer',
   ),
   retentionRule(
     'retention.bytes',
     (c) => c.retention.bytes,
     shrinks,
-    'the oldest messages of a larger log are deleted, consumed or not',
+    'the oldest messages of a larger log are deleted, also those of absent readers',
   ),
-  // The default follows `retention.hours`, whose own rule reports that change.
-  (before: BrokerConfig, after: BrokerConfig): ConfigRisk[] =>
-    before.retention.graceHours === after.retention.graceHours
-      ? []
-      : retentionRule(
-          'retention.graceHours',
-          graceHoursOf,
-          shrinks,
-          'messages are deleted sooner after an outage',
-        )(before, after),
 ]
 
 function rulesOf<Config>(type: ConfigRisk['type']): RuleFactory<Config> {
@@ -205,10 +200,6 @@ function listenerRule(protocol: 'mqtt' | 'amqp', key: 'listen' | 'webSocketListe
         : [widens, WIDER]
     return memberRule(`${protocol}.${key}`, (c) => listenersOf(c)?.[key], isRisk, effect)(before, after)
   }
-}
-
-function graceHoursOf({ retention }: BrokerConfig): number {
-  return retention.graceHours ?? Math.min(RETENTION_GRACE_HOURS_DEFAULT, retention.hours)
 }
 
 /** `modes` lists the weakest first. */

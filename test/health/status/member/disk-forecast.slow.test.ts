@@ -19,7 +19,6 @@ const STEADY: LogOutlook = {
   ageMs: 1_000,
   retentionMs: 1_000,
   retentionBytes: undefined,
-  graceMs: 0,
 }
 
 test.each<[string, Partial<LogOutlook>, number]>([
@@ -31,7 +30,6 @@ test.each<[string, Partial<LogOutlook>, number]>([
   ['whose rate rose by a quarter', { bytesPerMs: 1.25 }, 400],
   ['that retention.bytes caps', { bytesPerMs: 9, retentionBytes: 1_050 }, Infinity],
   ['whose retention.bytes exceeds the disk', { bytesPerMs: 2, retentionBytes: 2_000 }, 100],
-  ['in a grace period', { graceMs: 500 }, 100],
   ['with no room for one more segment', { segmentBytes: 200 }, 100],
   ['on a full disk', { roomBytes: -1, bytesPerMs: 0 }, 0],
 ])('the time until full of a log %s', (_, change, ms) => {

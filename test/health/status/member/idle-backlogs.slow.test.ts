@@ -6,7 +6,7 @@ import { RetentionWorld, SEGMENT_BYTES } from '../../../broker/support/retention
 
 async function start() {
   const world = await RetentionWorld.start({
-    retention: { hours: 72, graceHours: 0, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 },
+    retention: { hours: 72, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 },
   })
   const { sim } = world
   await sim.finish(sim.admin.updateTopic({ name: 't', keepUnconsumed: true }))

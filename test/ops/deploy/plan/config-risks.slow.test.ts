@@ -41,7 +41,8 @@ test.each([
   ['retention.hours', 'retention: {hours: 7d}', ''],
   ['retention.bytes', '', 'retention: {bytes: 1GiB}'],
   ['retention.bytes', 'retention: {bytes: 2GiB}', 'retention: {bytes: 1GiB}'],
-  ['retention.graceHours', '', 'retention: {graceHours: 0}'],
+  ['retention.hoursMax', '', 'retention: {hoursMax: 30d}'],
+  ['retention.hoursMax', 'retention: {hoursMax: 30d}', 'retention: {hoursMax: 7d}'],
 ])('%s is a risk from {%s} to {%s}, and the way back is none', (key, safer, riskier) => {
   expect([keysOf(safer, riskier), keysOf(riskier, safer), keysOf(riskier, riskier)]).toEqual([[key], [], []])
 })

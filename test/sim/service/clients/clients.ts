@@ -38,8 +38,6 @@ export class Clients {
   readonly amqp: AmqpClients | undefined
   /** Periods in which all clocks were wrong. A delayed message pending during one may be delivered at any time. */
   readonly wrongClocks: Period[] = []
-  /** Each long outage, with the grace period after it. */
-  readonly gracePeriods: Period[] = []
   /** Messages of the recreated topic that were sent before this time were deleted with it. */
   recreatedMs = 0
   readonly #cluster: Cluster
@@ -122,7 +120,7 @@ export class Clients {
     const size = bytes !== undefined && { retentionBytes: LOG_SHARE_MIN * bytes }
     const limits = { retentionMs: hours * HOUR_MS, ...size }
     const rules = { ...limits, clockErrorMs: CLOCK_ERROR_MS, judgedMin: 100 }
-    const history = { messages, subscriptions, deliveries, removals, gracePeriods: this.gracePeriods }
+    const history = { messages, subscriptions, deliveries, removals }
     const expiredByGroup = new Map(
       subscriptions.map((one) => [
         one.group,

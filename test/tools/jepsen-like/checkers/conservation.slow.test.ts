@@ -61,13 +61,6 @@ test('the age of a delayed message counts from its due time', () => {
   expect(check({ messages, ...removedAt(3_000) }).verdict).toBe(true)
 })
 
-test('a message that was young when an outage began does not expire until the grace period is over', () => {
-  const gracePeriods = [{ startMs: 500, endMs: 4_000 }]
-  expect(check({ gracePeriods, ...removedAt(3_999) }).verdict).toBe(false)
-  expect(check({ gracePeriods, ...removedAt(4_000) }).verdict).toBe(true)
-  expect(check({ gracePeriods: [{ startMs: 1_100, endMs: 4_000 }], ...removedAt(3_999) }).verdict).toBe(true)
-})
-
 test('a young message has expired if the log was over its size limit', () => {
   expect(check(removedAt(200, 4_097), { retentionBytes: 4_096 })).toMatchObject({ verdict: true, expired: 1 })
   expect(check(removedAt(200, 4_096), { retentionBytes: 4_096 }).verdict).toBe(false)
