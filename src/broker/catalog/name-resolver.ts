@@ -35,7 +35,11 @@ import type { GroupView, TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { type GroupDiskSpace, ignoreDiskFull } from '../retention/space/group-disk-space.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
-import { recordedStartOf, subscriptionStart } from '../subscription/subscription-start.ts'
+import {
+  isFirstSubscription,
+  recordedStartOf,
+  subscriptionStart,
+} from '../subscription/subscription-start.ts'
 import { newGroupFor } from './new-group.ts'
 
 export interface NameResolverOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'now'> {
@@ -55,7 +59,7 @@ export interface NameResolverOptions extends Pick<BrokerContext, 'view' | 'log' 
 
 /** What a client or an operator says about a group's first use of a topic. */
 export interface FirstUse {
-  /** The client's wish, which only a group without a start policy follows. */
+  /** The wish of a classic client, which always states one. Only a group without a start policy follows it. */
   readonly startsAtOldest?: boolean | undefined
   /** The classic consumer announces the topic together with others. */
   readonly hasOtherTopics?: boolean
@@ -180,15 +184,12 @@ export class NameResolver {
   }
 
   /** The input of `startOffset` for the queues in which a group's start is not fixed, such as lite topics. */
-  async startOf(name: string, topic: TopicView): Promise<ClusterStart> {
-    const askedAt = this.#options.now()
-    return subscriptionStart(
-      this.#options.view,
-      name,
-      topic.name,
-      await this.#copiesOf(name, topic.name),
-      askedAt,
-    )
+  async startOf(name: string, topic: TopicView, { statesStart = false } = {}): Promise<ClusterStart> {
+    const { view, now } = this.#options
+    const askedAt = now()
+    const isFirst = !statesStart && isFirstSubscription(view, topic)
+    const found = await this.#copiesOf(name, topic.name)
+    return subscriptionStart(view, name, topic.name, found, askedAt, { isFirst })
   }
 
   /** Joins an equal call of `#record` that is in progress. */
@@ -227,6 +228,8 @@ export class NameResolver {
     if (topicName !== undefined)
       this.admitSubscription(name, topicName, user, use === 'receive' ? topic?.queueCount : 0)
     const askedAt = now()
+    const statesStart = use === 'pull' || first.startsAtOldest !== undefined
+    const isFirst = !statesStart && topic !== null && isFirstSubscription(view, topic)
     const found = await this.#copiesOf(name, topicName)
     const definition =
       found.copies.length > 0 ? definitionIn(found.copies) : legacyFifoGroup(view, name, topic, first)
@@ -235,7 +238,7 @@ export class NameResolver {
       if (view.group(name) === undefined) expectReply(created, 'group')
     }
     const start = {
-      ...subscriptionStart(view, name, topicName ?? '', found, askedAt, first.hasOtherTopics),
+      ...subscriptionStart(view, name, topicName ?? '', found, askedAt, { ...first, isFirst }),
       ...first.start,
     }
     const isOldest = first.startsAtOldest === true && start.policy.from === 'default'

@@ -33,7 +33,7 @@ export async function pullStart(
     // The other broker groups cannot change this answer, and one that is down would delay it.
     if (byDefault === queue.minOffset) return queue.minOffset
   }
-  const start = await names.startOf(name, topic)
+  const start = await names.startOf(name, topic, { statesStart: true })
   // A client sends its heartbeat to one broker group after the other, and can query offsets as soon as the first lists it.
   const { hasOwn, hasDefault } = hasClients ? local : start.peerClientStarts
   if (start.policy.from === 'default' && hasOwn && !hasDefault) return undefined

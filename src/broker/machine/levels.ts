@@ -278,6 +278,8 @@ export const OVERDUE_LEVEL = 19
 export const MESSAGE_GROUP_ORDER_LEVEL = 19
 /** Every member takes `namespaces.isolate` from the log. Without isolation, a topic admits only its first namespace. */
 export const RECORDED_NAMESPACES_LEVEL = 19
+/** The leader starts a topic's first subscription at the oldest retained message. `apply` does not change. */
+export const FIRST_SUBSCRIPTION_LEVEL = 19
 
 /** A new group stops at the first level with settings, to record its isolation. No release has left a group at either level. */
 export function isFoundingLevel(level: number): boolean {

@@ -6,7 +6,12 @@ import { BrokerError } from '../../base/errors.ts'
 import { TOPIC_SUBSCRIPTIONS_MAX } from '../../base/limits.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
-import { type ConsumerGroupPeers, isUnknownStart, startFromPeer } from '../consume/offsets/cluster-start.ts'
+import {
+  type ConsumerGroupPeers,
+  isFirstStart,
+  isUnknownStart,
+  startFromPeer,
+} from '../consume/offsets/cluster-start.ts'
 import { startOffset } from '../consume/offsets/group-start.ts'
 import type { BrokerContext } from '../context.ts'
 import { topicStart } from '../machine/catalog/topic-start.ts'
@@ -142,11 +147,16 @@ export class RecordMerger {
     return { start, isDeclared: declaredTime !== undefined, offsets, filter: copy.filter, usedAt }
   }
 
-  /** Replaces an unknown start with the one that a first use in this broker group would get. */
+  /**
+   * Replaces an unknown start with the one that a first use in this broker group would get. The start of a first subscription
+   * yields only to an operator's policy, which the other broker group may not have known.
+   */
   async #knownStart(group: string, copied: SubscriptionStart): Promise<SubscriptionStart> {
     const { view, groupPeers, now } = this.#options
     const [peers, askedAt] = [groupPeers(), now()]
-    if (peers === undefined || !isUnknownStart(copied)) return copied
+    const hasPolicy = (view.group(group)?.start.from ?? 'default') !== 'default'
+    const yields = isUnknownStart(copied) || (hasPolicy && isFirstStart(copied))
+    if (peers === undefined || !yields) return copied
     const found = await peers.copiesOf(group, this.#topic)
     if (found.copies.every(({ subscription }) => subscription === undefined)) return copied
     return recordedStartOf(subscriptionStart(view, group, this.#topic, found, askedAt), askedAt)

@@ -69,7 +69,10 @@ export function addGroupCommand(program: Command): void {
         'start position: earliest, latest (its creation) or a time (ISO 8601, epoch or now)',
       )
         .argParser(parseStart)
-        .default(parseStart('default'), 'earliest, or latest if messages of the topic were deleted'),
+        .default(
+          parseStart('default'),
+          'earliest, or latest in a topic with other subscriptions and deleted messages',
+        ),
     )
   withAttributes(creation, 'create', GROUP_DELIVERY)
     .option(

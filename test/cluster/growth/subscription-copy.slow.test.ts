@@ -6,7 +6,6 @@ import { ITEM_UNITS } from '../../../src/base/scheduler.ts'
 import { withdrawCopy } from '../../../src/broker/catalog/unused-copies.ts'
 import { localCopy } from '../../../src/broker/consume/offsets/cluster-start.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
-import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { ConsumerGroupCopies } from '../../../src/routing/groups/consumer-group-copies.ts'
 import { numbered } from '../../broker/support/retention-world.ts'
 import { requestKey } from '../../support/simulated/sim-broker.ts'
@@ -286,12 +285,10 @@ test.each([
   ['its first receive', 0],
   ['a copy', ROUND_MS],
 ])('a group that was down at a first use replays no history after %s', async (_, waitMs) => {
-  const { world, a, b, pass } = await start()
-  await world.finish(b.sim().admin.updateTopic({ name: 't', keepUnconsumed: false }))
-  await b.send(['deleted', 'old'])
-  const queues = [{ queue: b.view().topic('t').queues[0], minOffset: 1 }]
-  await world.finish(b.sim().broker.log.propose(encodeCommand({ type: 'purge', queues })))
-  await pass(1_000)
+  const { a, b, pass } = await start()
+  await b.sendHistory()
+  await a.declare('first')
+  await pass(ROUND_MS)
   const peers = (answer) => () => ({ isJoined: true, copiesOf: () => Promise.resolve(answer()) })
   a.sim().host.groupPeers = peers(() => ({ copies: [], isComplete: false }))
   b.sim().host.groupPeers = peers(() => ({

@@ -1,7 +1,7 @@
 /** Broker groups with a keeping topic, for the tests of what they share about subscriptions. */
 import { BrokerError } from '../../../src/base/errors.ts'
 import { HOUR_MS } from '../../../src/base/units.ts'
-import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
+import { encodeCommand, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
 import { requireSubscription } from '../../../src/broker/subscription/subscription-checks.ts'
 import * as fanOut from '../../../src/cluster/fan-out/subscriptions.ts'
 import { bodyText, groupRequest, message, requestKey } from '../../support/simulated/sim-broker.ts'
@@ -56,6 +56,12 @@ function groupOf(world: World, name: string) {
   const sim = () => world.at(name).sim
   const view = () => sim().broker.machine
   const run = (promise) => world.finish(promise)
+  const send = (bodies) =>
+    run(
+      Promise.all(
+        bodies.map((body) => sim().broker.operations.send(message('t', body, '', sim().broker.storeTime()))),
+      ),
+    )
   return {
     sim,
     view,
@@ -66,14 +72,14 @@ function groupOf(world: World, name: string) {
     createGroup: (group, from, more = {}) =>
       run(sim().admin.createGroup({ ...groupRequest(group, from, 0, 3), ...more })),
     declare: (group, first = {}) => run(sim().broker.names.declare(group, view().topic('t'), first)),
-    send: (bodies) =>
-      run(
-        Promise.all(
-          bodies.map((body) =>
-            sim().broker.operations.send(message('t', body, '', sim().broker.storeTime())),
-          ),
-        ),
-      ),
+    send,
+    /** Leaves the message `old` in a topic that keeps nothing, and that has lost its first message. */
+    sendHistory: async () => {
+      await run(sim().admin.updateTopic({ name: 't', keepUnconsumed: false }))
+      await send(['deleted', 'old'])
+      const queues = [{ queue: view().topic('t').queues[0], minOffset: 1 }]
+      await run(sim().broker.log.propose(encodeCommand({ type: 'purge', queues })))
+    },
     consume: async (group, request = {}) => {
       const received = await run(sim().receive({ group, ...request }))
       const receipts = received.map(({ receipt }) => receipt)

@@ -40,6 +40,15 @@ export interface PeerStart {
 
 export const PEER_START: Layout<PeerStart> = struct({ from: choice(START_KINDS), ms: U64 })
 
+/** The default start of a topic's first subscription. Its time precedes every message, and differs from that of an unknown start. */
+export const FIRST_START: SubscriptionStart = { from: 'default', time: millis(1) }
+/** The age that stands for `FIRST_START`. A member of 1.2.0 takes it for an unknown start. */
+const FIRST_START_AGE_MS = Number.MAX_SAFE_INTEGER - 1
+
+export function isFirstStart({ from, time }: SubscriptionStart): boolean {
+  return from === FIRST_START.from && time === FIRST_START.time
+}
+
 /** A broker group was silent when this start was chosen (`clusterStart`), so the start binds no other broker group. */
 export function isUnknownStart({ from, time }: SubscriptionStart): boolean {
   return from === 'default' && time === 0
@@ -47,11 +56,13 @@ export function isUnknownStart({ from, time }: SubscriptionStart): boolean {
 
 export function startForPeer({ from, time }: SubscriptionStart, now: Millis): PeerStart {
   if (isUnknownStart({ from, time })) return { from, ms: Number.MAX_SAFE_INTEGER }
+  if (isFirstStart({ from, time })) return { from, ms: FIRST_START_AGE_MS }
   return { from, ms: from === 'time' ? time : Math.max(0, Math.ceil(now - time)) }
 }
 
 /** `askedAt` is the log time just before the peer was asked, so that a delay can only make the start earlier. */
 export function startFromPeer({ from, ms }: PeerStart, askedAt: Millis): SubscriptionStart {
+  if (from === 'default' && ms === FIRST_START_AGE_MS) return FIRST_START
   return { from, time: millis(from === 'time' ? ms : Math.max(0, askedAt - ms)) }
 }
 

@@ -1,4 +1,4 @@
-/** Where a group starts in a topic, as far as the state decides. The leader's part of the choice is in `consume/group-start.ts`. */
+/** Where a group starts in a topic, as far as the state decides. The leader's part is in `subscription/subscription-start.ts`. */
 import { unreachable } from '../../../base/assert.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import type { Contact, StartPolicy } from '../commands.ts'
