@@ -46,7 +46,7 @@ const OPTIONS = {
   tickMs: 250,
   segmentBytes: SEGMENT_BYTES,
   diskReserveBytes: RESERVE_BYTES,
-  retention: { hours: 3, bytes: undefined, awayBytes: 0, graceHours: 0 },
+  retention: { hours: 3, bytes: undefined, awayBytes: 0 },
 }
 const TEN_SEGMENTS = { retention: { ...OPTIONS.retention, bytes: 10 * SEGMENT_BYTES }, countsOnlyLog: true }
 const REQUEST = { ignoreLagging: false }

@@ -11,7 +11,7 @@ import { numbered, QUEUE, RetentionWorld, SEGMENT_BYTES } from '../../support/re
 
 const OPTIONS = {
   segmentBytes: SEGMENT_BYTES,
-  retention: { hours: 30_000 / HOUR_MS, graceHours: 0, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 },
+  retention: { hours: 30_000 / HOUR_MS, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 },
 }
 const DURABLE = {
   mode: 'subscription',

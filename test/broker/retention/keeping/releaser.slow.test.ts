@@ -19,7 +19,7 @@ import { GROUP, numbered, QUEUE, RetentionWorld, SEGMENT_BYTES } from '../../sup
 
 const OPTIONS = {
   segmentBytes: SEGMENT_BYTES,
-  retention: { hours: 30_000 / HOUR_MS, graceHours: 0, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 },
+  retention: { hours: 30_000 / HOUR_MS, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 },
 }
 /** At this level, every trim passes the messages that a group holds. */
 const STRANDING = { oldLevel: SUBSCRIPTIONS_LEVEL }
