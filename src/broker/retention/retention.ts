@@ -270,7 +270,7 @@ export class Retention extends LeaderJob {
 
   /** Ignores lagging members. */
   async #planRise(rising: LogPosition): Promise<RisePlan & { readonly byAge: number }> {
-    const { config, retained, missingBytes } = this.#options
+    const { config, retained } = this.#options
     const { start, segmentBytes } = retained.span
     const floor = Math.max(rising, start)
     const bySize = this.limit.target(floor)
@@ -283,7 +283,7 @@ export class Retention extends LeaderJob {
       this.#surveyed.position = due
     }
     const overdue = await this.overdue.measure(await this.#absentSince(due))
-    const limits = { missingBytes: missingBytes(), budgetBytes: this.limit.budgetBytes }
+    const limits = { missingBytes: await this.#missingBytes(), budgetBytes: this.limit.budgetBytes }
     const mayWait = config.hoursMax === undefined
     return { ...planRise({ floor, byAge, bySize, segmentBytes, ...limits, mayWait, overdue }), byAge }
   }
@@ -297,6 +297,14 @@ export class Retention extends LeaderJob {
     const stamp = config.bytes === undefined ? undefined : await this.#stampFrom(due)
     const logAgeMs = stamp === undefined ? Infinity : Math.max(ABSENCE_MS_MIN, now() - stamp)
     return timeWithLeader() - Math.min(this.#retentionMs, logAgeMs)
+  }
+
+  /** Measured anew, and without the segments that wait for their deletion, so that no holder yields twice for one shortage. */
+  async #missingBytes(): Promise<number> {
+    const { view, retained, missingBytes, room } = this.#options
+    if (this.overdue.account.bytes === 0 || missingBytes() === 0) return 0
+    await room()
+    return Math.max(0, missingBytes() - Math.max(0, view.floors.position - retained.span.start))
   }
 
   #forgetOverdue(): void {

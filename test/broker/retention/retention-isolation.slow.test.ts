@@ -53,7 +53,7 @@ async function raiseFloor(sim: SimBroker, position: number): Promise<void> {
   }
 }
 
-/** Group `hog` holds more messages than the whole move budget, and never acknowledges them. */
+/** Group `hog` holds more messages than all absent holders may keep, and never acknowledges them. */
 async function startWithHog(): Promise<LiteWorld> {
   const world = await LiteWorld.start(OPTIONS)
   const { sim } = world
@@ -177,7 +177,7 @@ async function expectAboveFloor(sim: SimBroker): Promise<void> {
   }
 }
 
-describe('while another group exceeds the move budget', () => {
+describe('while another group yields', () => {
   test.each(Object.entries(NEEDED))(
     'messages that are %s survive a restart and the floor',
     async (_, owe) => {
@@ -187,7 +187,7 @@ describe('while another group exceeds the move budget', () => {
       await fill(sim, 'bulk', 1)
       sim = await restart(sim)
       await raiseFloor(sim, above)
-      expect(sim.broker.retention.givenUp).toBeGreaterThan(0)
+      expect(sim.admin.describeGroup('hog').losses.unacknowledged).toBeGreaterThan(0)
       await sim.run(HOUR_MS, 60_000)
       const bodies = await drain(sim, topic)
       expect(bodies.map((body) => body.slice(-110))).toEqual(BODIES)
@@ -227,7 +227,6 @@ describe('while another group exceeds the move budget', () => {
     const { sim } = await startWithHog()
     await create(sim, MESSAGE_TYPE_DELAY)
     await raiseFloor(sim, 3 * SEGMENT_BYTES)
-    expect(sim.broker.machine.movedBytes).toBeGreaterThan(0.49 * OPTIONS.retention.bytes)
     const dueMs = sim.broker.now() + HOUR_MS
     for (const body of BODIES) await sim.finish(sim.broker.operations.send(delayed('t', body, dueMs)))
     expect(sim.broker.machine.timers.count).toBe(BODIES.length)
@@ -248,16 +247,4 @@ describe('while another group exceeds the move budget', () => {
     await expectAboveFloor(sim)
     expect(await drain(sim)).toEqual(BODIES)
   })
-})
-
-test('without a retention size no dead letter within its retention time is given up', async () => {
-  const retention = { ...OPTIONS.retention, hours: 1, bytes: undefined }
-  const sim = await SimBroker.start({ ...OPTIONS, retention })
-  await sim.finish(sim.admin.createTopic('t', 0, 1))
-  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 1)))
-  await fill(sim, 't', 3)
-  while ((await sim.finish(sim.receive({ messagesMax: 1_000, invisibleMs: HOUR_MS / 2 }))).length > 0);
-  await sim.run(1.2 * HOUR_MS, 10_000)
-  expect(sim.broker.machine.floor).toBeGreaterThanOrEqual(2 * SEGMENT_BYTES)
-  expect(sim.admin.describeTopic('%DLQ%g').summary.messageCount).toBe(3 * SEGMENT_MESSAGES)
 })

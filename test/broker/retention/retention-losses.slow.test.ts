@@ -15,7 +15,7 @@ import { retentionStatus } from '../../../src/health/status/member/describe-memb
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000
-const OPTIONS = { segmentBytes: SEGMENT_BYTES, retention: { hours: 0.1, bytes: undefined, awayBytes: 0 } }
+const OPTIONS = { segmentBytes: SEGMENT_BYTES, retention: { hours: 0.1, hoursMax: 0.1, awayBytes: 0 } }
 
 /** Topic `t` holds ten messages. Group g has `attempts` and has received the first three. */
 async function start(attempts: number, fifo = false, more: SimBrokerOptions = {}): Promise<SimBroker> {
@@ -40,7 +40,7 @@ async function expire(sim: SimBroker): Promise<void> {
     )
   }
   await sim.run(0.11 * HOUR_MS, 5_000)
-  expect(sim.broker.machine.floor).toBe(SEGMENT_BYTES)
+  expect(sim.broker.machine.floor).toBeGreaterThanOrEqual(SEGMENT_BYTES)
 }
 
 test('undelivered and unacknowledged messages are counted, logged and reported, also after a restart', async () => {

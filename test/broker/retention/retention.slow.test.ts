@@ -28,7 +28,7 @@ const BY_SIZE = { hours: 1_000, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 }
 async function start(retention: typeof BY_TIME | typeof BY_SIZE): Promise<SimBroker> {
   const ticks = retention === BY_SIZE ? {} : LONG_TICKS
   const sim = await SimBroker.start({ ...ticks, segmentBytes: SEGMENT_BYTES, retention })
-  await sim.finish(sim.admin.createTopic('t', 0, 1))
+  for (const topic of ['t', 'unread']) await sim.finish(sim.admin.createTopic(topic, 0, 1))
   await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 2)))
   return sim
 }
@@ -36,9 +36,9 @@ async function start(retention: typeof BY_TIME | typeof BY_SIZE): Promise<SimBro
 let sent = 0
 
 /** Sends messages with bodies of 100 characters, one after the other in small batches. */
-async function send(sim: SimBroker, count: number): Promise<string[]> {
+async function send(sim: SimBroker, count: number, topic = 't'): Promise<string[]> {
   const bodies = Array.from({ length: count }, () => String(++sent).padEnd(100, '.'))
-  for (let at = 0; at < count; at += 20) await sim.send('t', bodies.slice(at, at + 20))
+  for (let at = 0; at < count; at += 20) await sim.send(topic, bodies.slice(at, at + 20))
   return bodies
 }
 
@@ -137,7 +137,8 @@ describe('messages in a segment that is older than the retention time', () => {
 
   test('come again to their group when they are in flight, with the bytes that were sent', async () => {
     const sim = await start(BY_TIME)
-    const old = await send(sim, 2 * SEGMENT_MESSAGES)
+    const old = await send(sim, 6)
+    await send(sim, 2 * SEGMENT_MESSAGES, 'unread')
     const held = await sim.finish(sim.receive({ messagesMax: 3, invisibleMs: 3 * HOUR_MS }))
     await sim.run(2 * HOUR_MS, 5_000)
     await send(sim, 1)
@@ -164,6 +165,7 @@ describe('messages in a segment that is older than the retention time', () => {
   async function waiting(sim: SimBroker, count: number) {
     await sim.finish(sim.admin.createGroup({ ...groupRequest('line', 'earliest', 0, 9), fifo: true }))
     const old = await send(sim, count)
+    await send(sim, 2 * SEGMENT_MESSAGES, 'unread')
     const held = await sim.finish(sim.receive({ ...ordered, messagesMax: 1 }))
     expect(await sim.finish(sim.receive(ordered))).toEqual([])
     await sim.run(2 * HOUR_MS, 5_000)
@@ -172,69 +174,23 @@ describe('messages in a segment that is older than the retention time', () => {
     return { old, held }
   }
 
-  test('go when a consumer died with them and nobody of its group came for them since', async () => {
-    const sim = await start(BY_TIME)
-    await send(sim, 2 * SEGMENT_MESSAGES)
-    await sim.finish(sim.receive({ messagesMax: 3, invisibleMs: HOUR_MS / 2 }))
-    for (let hour = 0; hour < 4; hour++) {
-      await sim.run(HOUR_MS, 5_000)
-      await send(sim, SEGMENT_MESSAGES)
-      await sim.run(20_000, 1_000)
-    }
-    const { machine } = sim.broker
-    expect(machine.consumer(machine.group('g')?.id ?? 0, 1)?.inFlight).toBe(0)
-    expect(machine.movedBytes).toBe(0)
-    expect(sim.logger.phrases).toContain(
-      'retention deletes unacknowledged messages that no consumer received again',
-    )
-  })
-
-  test('are missed by a group that reads in order if they have no room, and the operator hears of it', async () => {
-    const sim = await start(BY_TIME)
-    await waiting(sim, 4 * SEGMENT_MESSAGES)
-    const { machine } = sim.broker
-    expect(machine.missedInAll).toBeGreaterThan(0)
-    expect(machine.missedInAll).toBeLessThan(2 * SEGMENT_MESSAGES)
-    expect(sim.logger.phrases).toContain('retention deleted messages that were blocked by earlier ones')
-  })
-
   test('come to a group that reads in order once what is before them is consumed', async () => {
     const sim = await start(BY_TIME)
-    const { old, held } = await waiting(sim, SEGMENT_MESSAGES)
+    const { old, held } = await waiting(sim, SEGMENT_MESSAGES / 2)
     const { machine, operations } = sim.broker
     expect(machine.floor).toBeGreaterThanOrEqual(SEGMENT_BYTES)
     const receipts = held.map((one) => one.receipt)
     await sim.finish(operations.ack({ requestKey: requestKey(), clientId: 'client', receipts }))
     const got = await sim.finish(sim.receive({ ...ordered, messagesMax: SEGMENT_MESSAGES }))
-    expect(queue(sim).minOffset).toBeGreaterThan(SEGMENT_MESSAGES / 2)
+    expect(queue(sim).minOffset).toBe(old.length)
     expect(got.map(bodyText).slice(0, old.length - 1)).toEqual(old.slice(1))
     expect([machine.missedInAll, machine.faults()]).toEqual([0, []])
   })
 
-  test('stay in a dead letter topic for the retention time from then on', async () => {
-    const sim = await start(BY_TIME)
-    const old = await send(sim, 2 * SEGMENT_MESSAGES)
-    await sim.finish(sim.receive({ messagesMax: 1, invisibleMs: HOUR_MS / 3 }))
-    await sim.run(HOUR_MS / 3 + 1_000, 1_000)
-    await receiveTwice(sim, HOUR_MS / 3)
-    await sim.run(HOUR_MS / 3 + 20_000, 1_000)
-    expect(sim.admin.describeTopic('%DLQ%g').summary.messageCount).toBe(1)
-    await sim.run(HOUR_MS / 2, 5_000)
-    await send(sim, 1)
-    await sim.run(20_000, 1_000)
-    expect(sim.broker.machine.floor).toBeGreaterThanOrEqual(SEGMENT_BYTES)
-    const dead = await sim.finish(sim.receive({ group: 'undertaker', topic: '%DLQ%g' }))
-    expect(dead.map(bodyText)).toEqual(old.slice(0, 1))
-    await send(sim, 2 * SEGMENT_MESSAGES)
-    await sim.run(2 * HOUR_MS, 5_000)
-    await send(sim, 1)
-    await sim.run(20_000, 1_000)
-    expect(sim.admin.describeTopic('%DLQ%g').summary.messageCount).toBe(0)
-  })
-
   test('become dead letters also when their last attempt ends after the floor has risen over them', async () => {
     const sim = await start(BY_TIME)
-    const old = await send(sim, 2 * SEGMENT_MESSAGES)
+    const old = await send(sim, 6)
+    await send(sim, 2 * SEGMENT_MESSAGES, 'unread')
     await sim.finish(sim.receive({ messagesMax: 1 }))
     await sim.run(11_000, 1_000)
     await receiveTwice(sim, 3 * HOUR_MS)
@@ -271,62 +227,6 @@ describe('a log that is larger than the retention size', () => {
     expect(sim.broker.machine.floor % SEGMENT_BYTES).toBe(0)
     expect(queue(sim).minOffset).toBeGreaterThan(2 * SEGMENT_MESSAGES)
   })
-
-  test('moves up at most half of that size; the rest is given up like anything that is too old', async () => {
-    const sim = await start(BY_SIZE)
-    await send(sim, 2 * SEGMENT_MESSAGES)
-    for (let i = 0; i < 20; i++) await sim.finish(sim.receive({ invisibleMs: 12 * HOUR_MS }))
-    for (let i = 0; i < 6; i++) {
-      await send(sim, SEGMENT_MESSAGES)
-      await sim.run(20_000, 1_000)
-    }
-    const { machine } = sim.broker
-    expect(machine.movedBytes).toBeLessThanOrEqual(BY_SIZE.bytes / 2)
-    expect(machine.movedBytes).toBeGreaterThan(BY_SIZE.bytes / 3)
-    expect(machine.faults()).toEqual([])
-    for (const { queue: number, offset } of machine.stranded()) {
-      expect(machine.movedPointer(number, offset)?.position).toBeGreaterThanOrEqual(machine.floor)
-    }
-  })
-
-  test('counts the messages in flight that had no room, and the operator hears of them', async () => {
-    const sim = await start(BY_SIZE)
-    await send(sim, 2 * SEGMENT_MESSAGES)
-    let held = 0
-    for (let i = 0; i < 36; i++) held += (await sim.finish(sim.receive({ invisibleMs: 12 * HOUR_MS }))).length
-    await send(sim, 4 * SEGMENT_MESSAGES)
-    await sim.run(40_000, 1_000)
-    const { machine, retention } = sim.broker
-    const lost = held - (machine.consumer(1, 1)?.inFlight ?? 0)
-    expect(lost).toBeGreaterThan(0)
-    expect(sim.logger.phrases).toContain('retention had no room for messages that groups still needed')
-    expect(retention.givenUp).toBe(lost)
-  })
-
-  test('moves up an eighth of that size when ledgers hold half of it', async () => {
-    const sim = await start(BY_SIZE)
-    const dead = '%DLQ%g'
-    await sim.finish(sim.admin.createTopic(dead, 0, 1))
-    for (let at = 0; at < 2 * SEGMENT_MESSAGES; at += 20) {
-      const some = Array.from({ length: 20 }, (_, i) => {
-        return message(dead, `dead ${at + i}`.padEnd(100, '.'), '', sim.broker.now())
-      })
-      await sim.finish(Promise.all(some.map((one) => sim.broker.operations.send(one))))
-    }
-    const retention = { entriesMax: 1_000, bytesMax: BY_SIZE.bytes, ageMsMax: 0, dropOldest: false }
-    const { log, machine } = sim.broker
-    await sim.finish(log.propose(encodeLedgerCommand({ type: 'createLedger', name: 'l', retention })))
-    const size = BY_SIZE.bytes / 32
-    for (let i = 0; i < 16; i++) {
-      const body = encodeAppendBody({ expectedLast: null, key: null }, [0, size], [Buffer.alloc(size)], size)
-      await sim.finish(log.propose(encodeAppend(1, body)))
-    }
-    await send(sim, 5 * SEGMENT_MESSAGES)
-    await sim.run(20_000, 1_000)
-    expect(machine.pinnedBytes).toBeGreaterThanOrEqual(BY_SIZE.bytes / 2)
-    expect(machine.movedBytes).toBeLessThanOrEqual(BY_SIZE.bytes / 8)
-    expect(machine.movedBytes).toBeGreaterThan(BY_SIZE.bytes / 10)
-  })
 })
 
 test('after power cuts while segments go every message that is kept is there, and what was moved up too', async () => {
@@ -335,13 +235,14 @@ test('after power cuts while segments go every message that is kept is there, an
     let sim = await start(BY_SIZE)
     let bodies: string[] = []
     for (let round = 0; round < 3; round++) {
-      bodies = [...bodies, ...(await send(sim, SEGMENT_MESSAGES))]
+      bodies = [...bodies, ...(await send(sim, 20))]
+      await send(sim, SEGMENT_MESSAGES, 'unread')
       await sim.finish(sim.receive({ messagesMax: 5, invisibleMs: 12 * HOUR_MS }))
       await sim.run(prng.below(25_000), 500)
       sim.crash(prng)
       sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: BY_SIZE, after: sim })
     }
-    bodies = [...bodies, ...(await send(sim, 2 * SEGMENT_MESSAGES))]
+    await send(sim, 2 * SEGMENT_MESSAGES, 'unread')
     await sim.run(30_000, 500)
     const { machine } = sim.broker
     expect(machine.faults()).toEqual([])

@@ -11,7 +11,7 @@ import {
   writeStoredHeader,
 } from '../../../src/broker/machine/queue/stored-message.ts'
 import type { Resolution } from '../../../src/broker/machine/transaction/transaction-commands.ts'
-import { LatePointers } from '../../../src/broker/retention/floor/late-pointers.ts'
+import { LiveData } from '../../../src/broker/retention/floor/live-data.ts'
 import { MessageMover } from '../../../src/broker/retention/floor/message-mover.ts'
 import { MessageReader } from '../../../src/broker/queue/message-reader.ts'
 import {
@@ -35,14 +35,8 @@ const relay = { check: () => Promise.resolve(false) }
 let sent = 0
 
 /** A topic of transactions `t`, and one of plain messages that fills the log. */
-async function start(checked = false, segmentBytes = SEGMENT_BYTES): Promise<SimBroker> {
-  const options = checked
-    ? {
-        relay: { check: () => Promise.resolve(true) },
-        transactions: { checkAfterMs: 1, checkIntervalMs: 100, checksMax: 1 },
-      }
-    : { relay }
-  const sim = await SimBroker.start({ ...LONG_TICKS, segmentBytes, retention: RETENTION, ...options })
+async function start(segmentBytes = SEGMENT_BYTES): Promise<SimBroker> {
+  const sim = await SimBroker.start({ ...LONG_TICKS, segmentBytes, retention: RETENTION, relay })
   await sim.finish(sim.admin.createTopic('t', TRANSACTION, 1))
   await sim.finish(sim.admin.createTopic('fill', 0, 1))
   await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 20)))
@@ -101,7 +95,7 @@ class CountingReader extends MessageReader {
 }
 
 test('of a topic of transactions only the beginning is looked at when the floor rises', async () => {
-  const sim = await start(false, 1 << 26)
+  const sim = await start(1 << 26)
   await end(sim, await open(sim, 'first'), 'commit')
   const { machine, log } = sim.broker
   const target = logPosition(log.retained.span.end)
@@ -112,7 +106,9 @@ test('of a topic of transactions only the beginning is looked at when the floor 
   expect(machine.queue(machine.topic('t')?.queues[0] ?? 0)?.nextOffset).toBe(21)
   const reader = new CountingReader(machine, log)
   await sim.finish(
-    new MessageMover(machine, log, reader, target, []).moveUnexpired(new LatePointers(machine, reader)),
+    new MessageMover(machine, log, reader, target).moveAll(
+      new LiveData({ view: machine, reader }).queued(() => target),
+    ),
   )
   expect(reader.looks).toBeLessThan(5)
 })
@@ -164,16 +160,4 @@ test('what was committed late stays for the retention time from its commit, in t
   expect(await received(sim)).toEqual(left)
   const view = sim.broker.machine.queue(1)
   expect(view?.minOffset).toBe(1)
-})
-
-test('a parked transaction is rolled back when it is older than the retention time', async () => {
-  const sim = await start(true)
-  const id = await open(sim, 'parked')
-  await sim.run(10_000, 500)
-  expect(sim.broker.machine.transactionCounts).toMatchObject({ open: 1, parked: 1 })
-  await sim.run(0.8 * HOUR_MS, 20_000)
-  expect(sim.broker.machine.transactionCounts).toMatchObject({ open: 1, parked: 1 })
-  await sim.run(0.3 * HOUR_MS, 20_000)
-  expect(sim.broker.machine.transactionCounts).toMatchObject({ open: 0, parked: 0 })
-  await expect(end(sim, id, 'commit')).rejects.toMatchObject({ code: 'INVALID_TRANSACTION_ID' })
 })

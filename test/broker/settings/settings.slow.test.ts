@@ -67,6 +67,7 @@ test('a smaller retention size deletes exactly what its preview showed, and only
 
 test('a set retention time overrides the file, and unsetting it needs confirmation if that deletes', async () => {
   const sim = await filled()
+  await sim.finish(sim.admin.deleteGroup('g'))
   await change(sim, group('retention.hours', 100))
   sim.clock.advance(11 * HOUR_MS)
   await sim.run(20_000, 1_000)

@@ -221,7 +221,8 @@ test('a broadcasting consumer gets no subscription, even if it pulls before its 
 })
 
 test('a subscription that has never received counts its loss from its start', async () => {
-  const world = await start({ keeps: false })
+  const retention = { ...OPTIONS.retention, hoursMax: OPTIONS.retention.hours }
+  const world = await start({ keeps: false, options: { retention } })
   await world.sim.send('t', ['before'])
   await world.create('billing', 'latest')
   await world.declare('billing')

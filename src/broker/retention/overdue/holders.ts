@@ -80,8 +80,9 @@ function topicDebts(view: MachineView, keeping: Keeping, topic: TopicView, queue
   )
   const hasReadFirst = ({ subscriptions }: GroupView): boolean =>
     (subscriptions.byTopicId.get(topic.id)?.startIn(queue) ?? 0) <= queue.minOffset
-  // Dead letters wait for an operator, unless a subscription or a forward covers the oldest one.
-  if (isDeadLetterTopic(topic.name) && forwards.length === 0 && !groups.some(hasReadFirst))
+  // Dead letters wait for an operator, unless they are kept anyway, or a subscription or a forward covers the oldest one.
+  const isUnkept = isDeadLetterTopic(topic.name) && keeping.of(topic)?.isForAll !== true
+  if (isUnkept && forwards.length === 0 && !groups.some(hasReadFirst))
     debts.push({ holder: holderOf('deadLetters', ownerGroupOf(topic.name) ?? '', topic.id), start: 0 })
   return debts
 }

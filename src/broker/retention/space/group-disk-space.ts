@@ -182,12 +182,16 @@ export class GroupDiskSpace {
     return this.#voterSpaces.every((space) => hasShare(space, SURPLUS_SHARE))
   }
 
-  /** What the fullest of these disks lacks for not being short; 0 if none is. Absent readers yield before sends are refused. */
+  /**
+   * What the fullest of these disks lacks for not being short; 0 if none is. The segments below a peer's floor count as free.
+   * Absent readers yield before sends are refused.
+   */
   get missingBytes(): number {
     const headroomBytes = HEADROOM_SHARE * this.#options.own.space.totalBytes
-    const missing = this.#voterSpaces.map(
-      ({ freeBytes, reserveBytes }) => reserveBytes + Math.max(reserveBytes, headroomBytes) - freeBytes,
-    )
+    const missing = this.#voterSpaces.map(({ freeBytes, reserveBytes, log }) => {
+      const undeletedBytes = Math.max(0, (log?.floor ?? 0) - (log?.start ?? 0))
+      return reserveBytes + Math.max(reserveBytes, headroomBytes) - freeBytes - undeletedBytes
+    })
     return Math.max(0, ...missing)
   }
 

@@ -236,3 +236,14 @@ test('the leader lists every message that holds the floor, also after the clocks
   scene.applyData(Buffer.concat(back.chunks))
   expect([...scene.machine.stranded()]).toEqual([{ queue: 1, offset: 4 }])
 })
+
+test('a trim deletes nothing if a subscription has gone back into its range since the leader decided', () => {
+  const scene = new KeepingScene({ keeps: false })
+  scene.send(8)
+  scene.reset(2)
+  expect([
+    scene.trim(2, { owedFrom: 6 }),
+    scene.trim(3, { owedFrom: 6 }),
+    scene.trim(3, { owedFrom: 2 }),
+  ]).toEqual([2, 2, 3])
+})

@@ -268,7 +268,10 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     { type: 'mergeMoved', pages: [{ queue, page: 0, row: new Uint8Array() }] },
     { type: 'moveUp', items: [{ queue, offset, position: 0 as LogPosition, stored: storedMessage(1) }] },
   ],
-  ({ queue, offset }) => [{ type: 'trim', queues: [{ queue, minOffset: offset }] }],
+  ({ queue, offset }) => [
+    { type: 'trim', queues: [{ queue, minOffset: offset, owedFrom: offset }], barred: [] },
+    { type: 'trim', queues: [{ queue, minOffset: offset }] },
+  ],
   ({ queue, offset }) => [
     {
       type: 'trim',

@@ -311,6 +311,7 @@ export const SAMPLES: readonly Command[] = [
     ],
     barred: [],
   },
+  { type: 'trim', queues: [{ queue: 3, minOffset: offset(9), owedFrom: offset(FAR) }], barred: [] },
   { type: 'trim', queues: [] },
   { type: 'trim', queues: [{ queue: 3, minOffset: offset(FAR) }] },
   { type: 'passFloor', position: 4_096 as LogPosition },

@@ -1,10 +1,9 @@
 /** The memory of a member does not depend on the number of messages that were moved. */
 import { expect, test } from 'vitest'
-import { logPosition, millis, queueOffset } from '../../../../src/base/brand.ts'
+import { logPosition, queueOffset } from '../../../../src/base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../../../../src/base/limits.ts'
 import { LiveData } from '../../../../src/broker/retention/floor/live-data.ts'
 import { MessageMover } from '../../../../src/broker/retention/floor/message-mover.ts'
-import { QueueTrimmer } from '../../../../src/broker/retention/floor/queue-trimmer.ts'
 import { message } from '../../../support/simulated/sim-broker.ts'
 import {
   movedMessages,
@@ -79,15 +78,4 @@ test('the rows of level 14 are merged after the upgrade', async () => {
   await world.retain()
   expect(world.machine.movedCount).toBe(0)
   expect(await world.consume()).toEqual(BODIES)
-})
-
-test('the move budget does not limit the number of messages that stay in their queue', async () => {
-  const world = await RetentionWorld.start()
-  await send(world, BODIES)
-  const { machine, log, reader, logger } = world.sim.broker
-  const expired = [{ group: 'g', queue: QUEUE, start: 0, end: BODIES.length }]
-  const mover = new MessageMover(machine, log, reader, logPosition(log.retained.span.end), expired)
-  const trimmer = new QueueTrimmer(machine, log, reader, logger, world.sim.broker.retention.kept)
-  await world.sim.finish(mover.moveNeeded(millis(0), { bytes: SEGMENT_BYTES, count: 1 }, trimmer))
-  expect([machine.movedCount, movedMessages(machine)]).toEqual([0, BODIES.length])
 })

@@ -1,12 +1,13 @@
 /** Whom a topic keeps its messages for, from which offset, and how large they are, on a made-up view. */
 import { expect, test } from 'vitest'
-import { DESTINATION_KINDS } from '../../../../src/base/attributes/topic.ts'
+import { DESTINATION_KINDS, RETENTION_KINDS } from '../../../../src/base/attributes/topic.ts'
 import { QUEUE_PAGE_POINTERS } from '../../../../src/base/limits.ts'
 import { ITEM_UNITS } from '../../../../src/base/scheduler.ts'
 import { KEPT_MESSAGES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { keepersByTopic, keptFor } from '../../../../src/broker/retention/keeping/keepers.ts'
 import { KeptMessages } from '../../../../src/broker/retention/keeping/kept-messages.ts'
 
+const ONE_SECOND = { hours: 1 / 3_600 }
 const QUEUE = { queue: 1, topicId: 1, minOffset: 2, released: 2, keptFrom: 2, nextOffset: 10, gaps: [] }
 const topicOf = (id: number, name: string, changes = {}) => ({
   id,
@@ -49,7 +50,7 @@ function viewOf(topics: object[], groups: object[], changes = {}) {
 }
 
 const keepersOf = (topics: object[], groups: object[]) =>
-  [...keepersByTopic(viewOf(topics, groups), 1_000, () => false).values()].map(
+  [...keepersByTopic(viewOf(topics, groups), ONE_SECOND, () => false).values()].map(
     ({ topic, payer, longerMs, groups: kept }) => [
       topic.name,
       payer,
@@ -61,6 +62,17 @@ const keepersOf = (topics: object[], groups: object[]) =>
 test('only a retention time above that of the log keeps messages', () => {
   const topics = [topicOf(1, 'equal', { retentionMs: 1_000 }), topicOf(2, 'longer', { retentionMs: 1_001 })]
   expect(keepersOf(topics, [])).toEqual([['longer', 2, 1_001, undefined]])
+})
+
+test('under retention.hoursMax, a best-effort retention time keeps messages too', () => {
+  const view = viewOf(
+    [topicOf(1, 't', { retentionMs: 2_000, retentionKind: RETENTION_KINDS.bestEffort })],
+    [],
+  )
+  const counts = [undefined, 9].map(
+    (hoursMax) => keepersByTopic(view, { ...ONE_SECOND, hoursMax }, () => false).size,
+  )
+  expect(counts).toEqual([0, 1])
 })
 
 test('a pulling group keeps messages only once it has stored an offset', () => {
@@ -123,7 +135,7 @@ test.each([
     page: async () => [],
     pointer: async (_, offset) => ({ size: 100 * offset }),
   }
-  const kept = new KeptMessages({ view, reader, expiryTime: () => -1 })
+  const kept = new KeptMessages({ view, reader, now: () => -1 })
   expect(await kept.bytesOf({ topic: KEEPING, longerMs: 0, groups, forwards: [] })).toBe(
     600 + 700 + 1_700 + heldBytes,
   )
@@ -136,5 +148,5 @@ test('a durable wildcard whose user is barred everywhere still keeps its own ret
   const byGroup = new Map([[1, { wildcard: {}, fields: { keepsUnconsumed: true, user: 'ann' } }]])
   const amqp = { byGroup, subscriptions: byGroup, byFeed: new Map() }
   const view = viewOf([topicOf(1, 't'), topicOf(2, '%RETRY%g1')], [groupOf(1, [1, 2])], { amqp })
-  expect([...keepersByTopic(view, 1_000, () => true).keys()]).toEqual([2])
+  expect([...keepersByTopic(view, ONE_SECOND, () => true).keys()]).toEqual([2])
 })

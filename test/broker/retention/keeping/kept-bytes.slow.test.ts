@@ -4,6 +4,7 @@ import { DESTINATION_KINDS, TOPIC_TYPES } from '../../../../src/base/attributes/
 import { HOUR_MS } from '../../../../src/base/units.ts'
 import { KeptBytes } from '../../../../src/broker/retention/keeping/kept-bytes.ts'
 import { RetainedBudget } from '../../../../src/broker/retention/keeping/retained-budget.ts'
+import { OverdueAccount } from '../../../../src/broker/retention/overdue/overdue-account.ts'
 import { ManualClock, settle } from '../../../support/simulated/manual-clock.ts'
 
 const TOPIC = {
@@ -30,7 +31,8 @@ function setUp(config = {}) {
     keepers: () => new Map([[1, { topic: TOPIC, payer: 1 }]]),
     bytesOf: () => new Promise((resolve) => measurements.push(resolve)),
   }
-  const account = new KeptBytes({ view, config: { hours: 24, ...config }, clock, kept })
+  const overdue = { account: OverdueAccount.EMPTY, measure: async () => OverdueAccount.EMPTY }
+  const account = new KeptBytes({ view, config: { hours: 24, ...config }, clock, kept, overdue })
   const end = (bytes: number): Promise<void> => (measurements.at(-1)(bytes), settle())
   return { account, view, clock, measurements, end }
 }
@@ -90,10 +92,11 @@ test.each([
   expect(setUp().account.isCharged({ ...TOPIC, ...changes })).toBe(isCharged)
 })
 
-test('any topic is charged while it has kept bytes', () => {
-  const { account } = setUp()
+test('any topic is charged while it pays for a keeper', async () => {
+  const { account, end } = setUp()
   expect(account.isCharged(TOPIC)).toBe(false)
-  account.add(1, 1)
+  void account.measure()
+  await end(1)
   expect(account.isCharged(TOPIC)).toBe(true)
 })
 

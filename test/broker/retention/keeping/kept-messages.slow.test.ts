@@ -1,5 +1,4 @@
 import { expect, test, vi } from 'vitest'
-import { TOPIC_TYPE_MIXED } from '../../../../src/broker/machine/index.ts'
 import { largestRetainedOwner } from '../../../../src/health/status/member/largest-owners.ts'
 import { HOUR_MS } from '../../../../src/base/units.ts'
 import { storeInParts, storeMessages } from '../../../../src/messaging/classic/message/store-message.ts'
@@ -116,20 +115,19 @@ test('a JMS queue keeps a message that no selector takes and a dead letter, but 
   expect((await later.drain(await later.attach({ address: 'DLQ' }))).bodies).toEqual(['dead'])
 })
 
-test.each([
-  [14, 0, /^done/],
-  [15, 3, /^limit: topic q keeps/],
-])('a durable subscription from level %i keeps %i messages', async (first, count, outcome) => {
-  const world = await AmqpWorld.start({ ...OPTIONS, oldLevel: first })
-  // Level 14 cannot record the kind of a destination.
-  if (first === 14) await world.sim.finish(world.sim.admin.createTopic('q', TOPIC_TYPE_MIXED, 1))
+test('a durable subscription stops senders until the upgrade, and then only holds its messages', async () => {
+  const world = await AmqpWorld.start({ ...OPTIONS, oldLevel: 18 })
   await world.send((await world.attach(DURABLE)).connection, [LARGE, LARGE, LARGE])
+  await world.sim.run(12_000, 1_000)
+  const sender = world.member('g/2')
+  const connection = await sender.open()
+  expect((await sender.outcomes(sendOf(connection, LARGE)))[0]).toMatch(/^limit: topic q keeps/)
   await world.sim.upgrade()
   await turnOver(world.sim)
-  const later = world.member('g/2')
+  const later = world.member('g/3')
   const consumer = await later.attach(DURABLE)
-  expect((await later.drain(consumer)).bodies).toHaveLength(count)
-  expect((await later.outcomes(sendOf(consumer.connection, LARGE)))[0]).toMatch(outcome)
+  expect(await later.outcomes(sendOf(consumer.connection, 'new'))).toEqual(['done'])
+  expect((await later.drain(consumer)).bodies).toHaveLength(4)
 })
 
 test.each(['single', 'staged'])('a full budget refuses a %s classic send', async (kind) => {
