@@ -5,6 +5,7 @@
  */
 import { buffer } from 'node:stream/consumers'
 import { BrokerError, messageOf } from '../base/errors.ts'
+import { lastNotAbove } from '../dledger/log/index-page.ts'
 import {
   type Backup,
   decodeBackup,
@@ -57,6 +58,8 @@ export class BackupDirectory {
   /** The ranges of entries in `#logFiles`, by chain. */
   readonly #runs: ReadonlyMap<string, readonly Run[]>
   readonly #gap: Gap | undefined
+  /** By chain, the first index of each log file and the size of the files up to it. */
+  readonly #totals = new Map<string, { readonly first: number; readonly bytes: number }[]>()
 
   private constructor(
     store: BackupStore,
@@ -75,6 +78,10 @@ export class BackupDirectory {
       })
       .sort((a, b) => a.first - b.first || b.last - a.last)
     this.#runs = merged(this.#logFiles)
+    for (const { chain, first, bytes } of this.#logFiles) {
+      const totals = this.#totals.getOrInsertComputed(chain, () => [])
+      totals.push({ first, bytes: bytes + (totals.at(-1)?.bytes ?? 0) })
+    }
     this.listed = manifests.map((listed) => {
       const fault = listed.fault ?? this.#missingFrom(listed.backup)
       return fault === undefined ? listed : { ...listed, fault }
@@ -110,6 +117,14 @@ export class BackupDirectory {
   /** The total size of the `.state` and log files. */
   get bytes(): number {
     return this.#sizes.values().reduce((sum, size) => sum + size, 0)
+  }
+
+  /** The size of a backup's log. Its positions overstate it if segments were closed early, and its files if they overlap. */
+  logBytes({ chain, base, last }: Backup): number {
+    const totals = this.#totals.get(chain) ?? []
+    const upTo = (index: number): number =>
+      totals[lastNotAbove(totals.length, index, (at) => totals[at]?.first ?? 0)]?.bytes ?? 0
+    return Math.min(last.end - base.end, upTo(last.index) - upTo(base.index))
   }
 
   /** The backups that have all their files, oldest first. */

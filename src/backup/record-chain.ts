@@ -11,7 +11,7 @@ import {
   type RecordHeader,
   recordStarts,
 } from '../dledger/log/files/record-codec.ts'
-import { placeRecord } from '../dledger/log/files/segment.ts'
+import { expectedPosition } from '../dledger/log/files/segment.ts'
 import type { LogPoint } from './backup-manifest.ts'
 
 export interface RawRecord {
@@ -59,7 +59,7 @@ export function positionOf(run: Uint8Array): LogPosition {
 export function follow(last: LogPoint, record: RawRecord, segmentBytes: number, source: string): LogPoint {
   const { header, bytes } = record
   if (header.length > segmentBytes) throw damaged(source, 'it is larger than a segment')
-  const position = placeRecord(last.end, header.length, segmentBytes)
+  const position = expectedPosition(last.end, header.position, header.length, segmentBytes)
   const expected = { index: last.index + 1, position, chain: last.chain, termMin: last.term }
   const check = checkParsed(bytes, 0, header, expected)
   if (check.type === 'bad') throw damaged(source, check.reason)

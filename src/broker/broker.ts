@@ -238,7 +238,9 @@ export class Broker {
 
   /** What this member reports to its peers. */
   get diskSpace(): DiskSpace {
-    const { start, end } = this.log.retained.span
+    const { retained } = this.log
+    const { start } = retained.span
+    const end = start + retained.bytesBetween(start, retained.span.end)
     return { ...this.diskGuard.space, log: { floor: this.machine.floor, start, end } }
   }
 

@@ -105,7 +105,8 @@ export const CLOCK_CALL: Call<void, Millis> = {
 
 /**
  * Reply: u64 free bytes on the disk of the member's data directory, u64 bytes that it reserves, u8 1 while the member is
- * stopping, then u64 floor, u64 start and u64 end of its log. Absent fields at the end are omitted.
+ * stopping, then u64 floor, u64 start of its log, and u64 that start plus the size of the log. Absent fields at the end
+ * are omitted.
  */
 export const SPACE_CALL: Call<void, DiskSpace> = {
   ...TO_PEER,

@@ -23,6 +23,7 @@ import { restoreBackup } from '../../src/backup/backup-restore.ts'
 import type { BackupStore } from '../../src/backup/storage/backup-store.ts'
 import { encryptedStore } from '../../src/backup/storage/encrypted-store.ts'
 import { storeAt } from '../../src/backup/storage/directory-store.ts'
+import { encodeCommand } from '../../src/broker/machine/index.ts'
 import { changeBackups } from '../../src/ops/backup/backup-io.ts'
 import { readRestoredStateTime } from '../../src/dledger/membership/restore-record.ts'
 import { readBackup } from '../../src/dledger/snapshot/backup-frames.ts'
@@ -120,6 +121,17 @@ function newestFile(suffix: string): string {
       .at(-1) ?? '',
   )
 }
+
+test('backups continue across a segment that was closed early, which counts with its records', async () => {
+  await backUp()
+  const closing = { ...encodeCommand({ type: 'advance' }), startsSegment: true }
+  await sim.finish(sim.broker.log.propose(closing))
+  await sim.send('t', ['later'])
+  const { backup, fullReason } = await backUp()
+  expect([fullReason, backup.last.end > SEGMENT_BYTES]).toEqual([undefined, true])
+  expect(await delivered()).toEqual([...names(20), 'later'])
+  expect((await BackupDirectory.read(path)).logBytes(backup)).toBe(sim.broker.directory.parts.logBytes)
+})
 
 test('a later backup copies only the new log, and each backup restores what it saw', async () => {
   const full = await backUp()

@@ -274,6 +274,8 @@ export const LOSSLESS_FILTERS_LEVEL = 19
  * subscriptions keep no more than others, and there is no grace period.
  */
 export const OVERDUE_LEVEL = 19
+/** Every member accepts a record that starts a segment although it would fit the previous one (`segment-closer.ts`). */
+export const CLOSED_SEGMENTS_LEVEL = 19
 /** Every consumer group reads message groups in order, unless it has the attribute `unordered` (`fifo/message-groups.ts`). */
 export const MESSAGE_GROUP_ORDER_LEVEL = 19
 /** Every member takes `namespaces.isolate` from the log. Without isolation, a topic admits only its first namespace. */

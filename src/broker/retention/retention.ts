@@ -31,6 +31,7 @@ import { positionByTime } from '../query/position-by-time.ts'
 import { LogLimit, type LogLimitOptions } from './space/log-limit.ts'
 import { PageMerger } from './floor/page-merger.ts'
 import { type FloorMark, QueueTrimmer } from './floor/queue-trimmer.ts'
+import { SegmentCloser } from './segment-closer.ts'
 import { TopicPurge } from './topic-purge.ts'
 import { OverdueMessages } from './overdue/overdue-messages.ts'
 import { endedTransactions, rollBackEnded } from './overdue/parked-transactions.ts'
@@ -92,6 +93,7 @@ export class Retention extends LeaderJob {
   readonly #options: RetentionOptions
   readonly #raiser: FloorRaiser
   readonly #trimmer: QueueTrimmer
+  readonly #closer: SegmentCloser
   /** Held by each step of a round, a purge or a compaction. */
   readonly #steps = new Mutex()
   #isCatchingUp = false
@@ -134,6 +136,7 @@ export class Retention extends LeaderJob {
       exclusively,
       movers: pinMovers(options, options.ledgers),
     })
+    this.#closer = new SegmentCloser(options)
     this.compaction = new Compaction({ ...options, raiser: this.#raiser })
   }
 
@@ -154,6 +157,7 @@ export class Retention extends LeaderJob {
       const [released] = await Promise.allSettled([releaseConsumed({ ...this.#options, kept: this.kept })])
       const [measured] = await Promise.allSettled([this.keptBytes.measure()])
       await this.#round()
+      await this.#closer.closeIfDue()
       const { floor, dueFloor } = this.limit.progress
       this.#isCatchingUp = view.floors.position > floorBefore && dueFloor > floor && this.limit.copiesSegments
       if (hasSpace()) await recordRetentionKinds(this.#options, this.#retentionMs)
@@ -205,7 +209,7 @@ export class Retention extends LeaderJob {
     const floor = view.floors.position
     await other.keptBytes.measure()
     const { target, yielding } = await other.#planRise(floor)
-    const bytes = target - Math.max(floor, retained.span.start)
+    const bytes = retained.bytesBetween(Math.max(floor, retained.span.start), target)
     const [trimmer, since] = [other.#trimmer, other.#since]
     let trims: Trim['queues'] = []
     if (bytes > 0) trims = await trimmer.plan(await this.#markAt(target), yielding)

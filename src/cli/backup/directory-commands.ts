@@ -109,7 +109,7 @@ async function list(root: string, options: DirectoryOptions): Promise<void> {
         clusterId: backup.clusterId,
         savedAtMs: backup.savedAtMs,
         lastIndex: backup.last.index,
-        restoredBytes: backup.state.bytes + backup.last.end - backup.base.end,
+        restoredBytes: backup.state.bytes + directory.logBytes(backup),
       }),
       fault,
     })),

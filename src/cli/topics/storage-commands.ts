@@ -136,7 +136,7 @@ async function compact(options: CompactOptions): Promise<void> {
 function planText({ floor, target, logBytes, copiedBytes, freedBytes }: CompactionPlan): string {
   const log = `The log has ${bytesText(logBytes)}.`
   if (target === floor) return `${log} Compaction frees nothing; it never deletes the newest segment.`
-  return `${log} Compacting its oldest ${bytesText(target - floor)} copies ${bytesText(copiedBytes)} and frees ${bytesText(freedBytes)}.`
+  return `${log} Compacting its oldest ${bytesText(copiedBytes + freedBytes)} copies ${bytesText(copiedBytes)} and frees ${bytesText(freedBytes)}.`
 }
 
 function resultText({ id, freedBytes, logBytes = 0, isComplete }: MemberResult): string {

@@ -5,7 +5,7 @@
 import { assert } from '../../base/assert.ts'
 import { type LogIndex, type LogPosition, logPosition } from '../../base/brand.ts'
 import type { LogRecord } from './files/record-codec.ts'
-import { type LogShape, placeRecord, type SegmentFiles } from './files/segment.ts'
+import { expectedPosition, type LogShape, type SegmentFiles } from './files/segment.ts'
 import type { SyncedMark } from './files/synced-mark.ts'
 
 /** A truncation of the in-memory log. Pass it to `LogStore.write` exactly once, in order. */
@@ -77,10 +77,14 @@ export class DiskLog {
     let end: number = this.#end
     for (const record of records) {
       const { size, position } = record
-      assert(position === placeRecord(end, size, segmentBytes), 'a record is written at the end of the log', {
-        position,
-        end,
-      })
+      assert(
+        position === expectedPosition(end, position, size, segmentBytes),
+        'a record is written at the end of the log',
+        {
+          position,
+          end,
+        },
+      )
       assert(size <= recordBytesMax, 'the record size is within the limit', { size })
       const rolls = position % segmentBytes === 0
       if (rolls || end - start + size > writeBytesMax) {

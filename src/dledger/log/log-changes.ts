@@ -54,7 +54,8 @@ export class LogChanges<Reply> {
     const { batch, body } = entry.payload as BatchPayload<Reply>
     this.#metrics.made(entry.index, nowMono)
     this.#proposals.appended(entry.index, entry.term, batch)
-    return this.#log.prepareRecord(entry.term, entry.index, body.chunks)
+    const startsSegment = batch.commands.some((command) => command.startsSegment === true)
+    return this.#log.prepareRecord(entry.term, entry.index, body.chunks, undefined, startsSegment)
   }
 }
 

@@ -47,6 +47,8 @@ export interface RecordLocation {
 interface SegmentPart {
   readonly start: number
   readonly firstIndex: number
+  /** The positions that all earlier segments have skipped (`bytesBefore`). */
+  readonly skippedBytes: number
   count: number
   /** Where the last record ends, counted from the segment's start. */
   used: number
@@ -61,6 +63,7 @@ interface SegmentPart {
 /** Rule: indexes are contiguous from the base to `lastIndex`, positions increase, and terms never decrease. */
 export class RecordIndex {
   readonly #segmentBytes: number
+  readonly #recordBytesMax: number
   #base: LogBase
   readonly #parts: SegmentPart[] = []
   readonly limits: IndexLimits
@@ -76,7 +79,8 @@ export class RecordIndex {
   #lastIndex: number
 
   /** An empty index for a log that starts at `base`. */
-  constructor(segmentBytes: number, base: LogBase = NO_BASE, limits = INDEX_LIMITS) {
+  constructor(segmentBytes: number, base: LogBase = NO_BASE, limits = INDEX_LIMITS, recordBytesMax = 0) {
+    this.#recordBytesMax = recordBytesMax
     this.limits = limits
     this.#cache = new PageCache(limits.cacheBytesMax)
     this.#settled = base.index
@@ -99,6 +103,26 @@ export class RecordIndex {
   get end(): LogPosition {
     const part = this.#parts.at(-1)
     return part === undefined ? this.#base.position : logPosition(part.start + part.used)
+  }
+
+  /**
+   * The size of the log before a position, from an arbitrary origin that deleting segments does not change. A segment that was
+   * closed early counts with its records. One counts whole if its unused rest is smaller than the largest record.
+   */
+  bytesBefore(position: number): number {
+    const parts = this.#parts
+    const at = Math.max(
+      0,
+      lastNotAbove(parts.length, position, (i) => (parts[i] as SegmentPart).start),
+    )
+    const [part, next] = [parts[at], parts[at + 1]]
+    const bytes = position - (part?.skippedBytes ?? 0)
+    return next === undefined ? bytes : Math.min(bytes, next.start - next.skippedBytes)
+  }
+
+  /** The size of the retained log, counted as in `bytesBefore`. */
+  get bytes(): number {
+    return this.bytesBefore(this.end) - this.bytesBefore(this.#base.position)
   }
 
   /** The header CRC of the last record, 0 for an empty log. */
@@ -314,7 +338,8 @@ export class RecordIndex {
     })
     while (this.#tail.length > 0) this.#release()
     const indexFile = segment.layout
-    this.#parts.push({ start, firstIndex, count, used, offsets, chains, checksums, indexFile })
+    const skippedBytes = this.#skippedBefore(start)
+    this.#parts.push({ start, firstIndex, skippedBytes, count, used, offsets, chains, checksums, indexFile })
     this.#tail.push(segment.lastPage)
     this.#lastIndex += count
     this.#settled = Math.max(this.#settled, this.#lastIndex)
@@ -477,6 +502,7 @@ export class RecordIndex {
     const part: SegmentPart = {
       start,
       firstIndex: this.#lastIndex + 1,
+      skippedBytes: this.#skippedBefore(start),
       count: 0,
       used: 0,
       offsets: [],
@@ -486,6 +512,12 @@ export class RecordIndex {
     }
     this.#parts.push(part)
     return part
+  }
+
+  /** `skippedBytes` for a new last segment. */
+  #skippedBefore(start: number): number {
+    const restBytes = start - this.end
+    return (this.#parts.at(-1)?.skippedBytes ?? 0) + (restBytes < this.#recordBytesMax ? 0 : restBytes)
   }
 
   #partOf(index: number): SegmentPart {

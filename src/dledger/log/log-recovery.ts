@@ -102,7 +102,8 @@ class Recovery {
   constructor(options: RecoveryOptions, files: SegmentFiles) {
     this.#options = options
     this.#files = files
-    this.#index = new RecordIndex(options.shape.segmentBytes, options.base, options.indexLimits)
+    const { segmentBytes, recordBytesMax } = options.shape
+    this.#index = new RecordIndex(segmentBytes, options.base, options.indexLimits, recordBytesMax)
     this.#index.settle(options.committedIndex)
     const known = (start: number): ReturnType<typeof readSegmentIndex> =>
       readSegmentIndex(options.disk, start, this.#index.limits.pageRecords)

@@ -11,7 +11,7 @@ import type { RecordIndex } from './log-index.ts'
 import { configurationIn } from '../membership/configuration-record.ts'
 import { checkRecord, type RecordCheck, type RecordHeader } from './files/record-codec.ts'
 import type { IndexedSegment } from './files/segment-index.ts'
-import { type LogShape, placeRecord, type SegmentFiles, segmentStart } from './files/segment.ts'
+import { expectedPosition, type LogShape, type SegmentFiles, segmentStart } from './files/segment.ts'
 
 /** The maximum read size. A larger record is still read whole. */
 const SCAN_BYTES = 4 * 1024 * 1024
@@ -136,7 +136,7 @@ export class LogScan {
     })
     if (check.type !== 'ok') return check
     const { length } = check.header
-    if (length > segmentBytes || placeRecord(index.end, length, segmentBytes) !== position) {
+    if (length > segmentBytes || expectedPosition(index.end, position, length, segmentBytes) !== position) {
       return { type: 'bad', reason: 'it is at the wrong position for the log layout' }
     }
     return check

@@ -34,6 +34,16 @@ export class LogStart {
     return { start: index.base.position, end: index.end, segmentBytes: shape.segmentBytes }
   }
 
+  /** See `RecordIndex.bytesBefore`. A difference of positions is no size, because a segment can be closed early. */
+  bytesBefore(position: number): number {
+    return this.#log.index.bytesBefore(position)
+  }
+
+  /** The size of the log from a position to its end. */
+  bytesFrom(position: number): number {
+    return this.bytesBefore(this.#log.index.end) - this.bytesBefore(position)
+  }
+
   get base(): LogBase {
     return this.#log.index.base
   }

@@ -33,7 +33,7 @@ import { LogStart } from './log-start.ts'
 import { recoverLog } from './log-recovery.ts'
 import { encodeHeader, type LogRecord, RECORD_HEADER_BYTES, RECORD_KIND } from './files/record-codec.ts'
 import { type Acceptance, splitRecords } from '../replication/record-run.ts'
-import { type LogShape, placeRecord, type SegmentFiles } from './files/segment.ts'
+import { expectedPosition, type LogShape, placeRecord, type SegmentFiles } from './files/segment.ts'
 import { SegmentIndexer } from './files/segment-indexer.ts'
 import { SyncedMark } from './files/synced-mark.ts'
 import { TailCache } from './cache/tail-cache.ts'
@@ -156,7 +156,7 @@ export class LogStore {
 
   /** The size of the records that are not durable yet. */
   get unwrittenBytes(): number {
-    return Math.max(0, this.end - this.#safeEnd())
+    return Math.max(0, this.start.bytesFrom(this.#safeEnd()))
   }
 
   /** The record before the first one that is kept. */
@@ -239,12 +239,14 @@ export class LogStore {
   /**
    * Appends a leader's record to the in-memory log, with one buffer, one copy of `body` and one CRC pass. `index` must
    * be `lastIndex + 1`. The caller later passes the record to `write`. `configuration` is set if the body encodes one.
+   * `startsSegment` is as in `EncodedCommand`.
    */
   prepareRecord(
     term: Term,
     index: LogIndex,
     body: readonly Uint8Array[],
     configuration?: Configuration,
+    startsSegment = false,
   ): LogRecord {
     this.#failStop.check()
     assert(index === this.#index.lastIndex + 1, 'records are prepared in order', { index })
@@ -257,7 +259,7 @@ export class LogStore {
       bytes.set(chunk, at)
       at += chunk.length
     }
-    const position = logPosition(placeRecord(this.#index.end, size, this.#shape.segmentBytes))
+    const position = logPosition(placeRecord(this.#index.end, size, this.#shape.segmentBytes, startsSegment))
     const chain = this.#index.lastCrc
     const kind = configuration === undefined ? RECORD_KIND.commands : RECORD_KIND.configuration
     const headerCrc = encodeHeader(bytes, { term, index, position, chain, kind })
@@ -446,7 +448,7 @@ function checkContinues(
   for (const record of records) {
     index++
     assert(record.index === index, 'adopted records have no gap', { index, got: record.index })
-    const position = placeRecord(end, record.size, segmentBytes)
+    const position = expectedPosition(end, record.position, record.size, segmentBytes)
     if (record.chain !== chain || record.position !== position) {
       throw new ForeignRecords(record.index)
     }

@@ -42,6 +42,16 @@ export class RetainedLog {
     return this.#log.start.span
   }
 
+  /** The size of the log between two positions. It is less than their difference if a segment was closed early. */
+  bytesBetween(start: number, end: number): number {
+    return this.#log.start.bytesBefore(end) - this.#log.start.bytesBefore(start)
+  }
+
+  /** The size of all applied entries, from an origin that is fixed while the log is open. */
+  get appliedBytes(): number {
+    return this.#log.start.bytesBefore(this.appliedEnd)
+  }
+
   /** Up to here this member has applied the log. */
   get appliedEnd(): LogPosition {
     return this.#log.start.endOf(this.#options.machine.appliedIndex)

@@ -72,7 +72,7 @@ export async function followFailovers(member: OfflineMember, failovers: readonly
       await IdentityStore.fenceStopped(disk, identity, supersededReason(last.clusterId, identity.clusterId))
       // The source loses no readable entry, and the group continues from its tables.
       const isCut = !isSource && (divergence.commonIndex < log.index.lastIndex || log.damage !== undefined)
-      const logBytes = log.index.end - log.index.base.position
+      const logBytes = log.index.bytes
       if (isCut) {
         await setAsideLogEnd(member, log, divergence.commonIndex, last.clusterId)
         await log.files.close()

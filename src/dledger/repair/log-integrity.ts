@@ -103,14 +103,15 @@ export class LogIntegrity {
 
   /** The size of the retained log. */
   get bytes(): number {
-    return this.#log.index.end - this.#log.index.base.position
+    return this.#log.index.bytes
   }
 
   /** The retained bytes before `from`, which may be outside the log. */
   bytesBefore(from: LogIndex): number {
-    const { base, lastIndex } = this.#log.index
-    const last = Math.min(from - 1, lastIndex)
-    return last <= base.index ? 0 : this.#log.index.endAtLeast(last) - base.position
+    const { index } = this.#log
+    const last = Math.min(from - 1, index.lastIndex)
+    if (last <= index.base.index) return 0
+    return index.bytesBefore(index.endAtLeast(last)) - index.bytesBefore(index.base.position)
   }
 
   /** Reads, verifies and repairs committed records. See `ScrubbedLog`. */

@@ -3,7 +3,7 @@
  * because it competes for the same disks and cores. If its gap does not shrink, the limit is lowered every second until
  * it does. Standbys, unresponsive members and small lags are ignored.
  */
-import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
+import type { LogIndex, NodeId } from '../../base/brand.ts'
 import { PHRASES } from '../../base/health/event-phrases.ts'
 import { CATCH_UP_BYTES_PER_SECOND } from '../../base/limits.ts'
 import type { Logger } from '../../base/ports.ts'
@@ -33,9 +33,9 @@ const SNAPSHOT_LIMIT = CATCH_UP_BYTES_PER_SECOND / 4 / 1_000
 export interface CatchUpThrottleOptions {
   /** The leader's replication progress for each peer. */
   readonly peers: () => readonly PeerProgress[]
-  /** The end position of the record at `index`. */
-  readonly endOf: (index: LogIndex) => LogPosition
-  readonly end: () => LogPosition
+  /** The size of the log through the record at `index`, and through the last one, from the same origin. */
+  readonly endOf: (index: LogIndex) => number
+  readonly end: () => number
   readonly tickMs: number
   readonly logger: Logger
 }
@@ -61,8 +61,8 @@ export class CatchUpThrottle {
       raft.status().peers.filter(({ peer }) => spares?.(peer) !== true && isStandby?.(peer) !== true)
     return new CatchUpThrottle({
       peers,
-      endOf: (index) => log.start.endOf(index),
-      end: () => log.end,
+      endOf: (index) => log.start.bytesBefore(log.start.endOf(index)),
+      end: () => log.start.bytesBefore(log.end),
       tickMs,
       logger,
     })

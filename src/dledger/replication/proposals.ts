@@ -22,6 +22,8 @@ export interface EncodedCommand {
   readonly isDeferred?: boolean
   /** The longest wait of a deferred command. Default: `DEFERRAL_MS_MAX`. */
   readonly deferralMs?: number
+  /** The command's entry closes the newest segment and starts the next. Members before 2.0.0 refuse such a record. */
+  readonly startsSegment?: boolean
 }
 
 /** The result of a proposal. */

@@ -5,7 +5,7 @@
 import type { Term } from '../../base/brand.ts'
 import { configurationIn } from '../membership/configuration-record.ts'
 import { checkParsed, type LogRecord, parseHeader, type RecordExpected } from '../log/files/record-codec.ts'
-import { type LogShape, placeRecord } from '../log/files/segment.ts'
+import { expectedPosition, type LogShape } from '../log/files/segment.ts'
 
 /** The result of verifying a peer's records, which has no side effects. */
 export type Acceptance =
@@ -47,7 +47,12 @@ export function splitRecords(
         ? { ...parsed.header, termMin: prevTerm }
         : {
             index: before.index + 1,
-            position: placeRecord(before.end, parsed.header.length, segmentBytes),
+            position: expectedPosition(
+              before.end,
+              parsed.header.position,
+              parsed.header.length,
+              segmentBytes,
+            ),
             chain: before.chain,
             termMin: before.term,
           }

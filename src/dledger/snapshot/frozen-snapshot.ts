@@ -84,7 +84,10 @@ export class SnapshotFreezer {
     if (parsed.type !== 'ok') return broken('a record read from the log has a valid header', { index })
     const { headerCrc: chain, position, length } = parsed.header
     const end = logPosition(position + length)
-    return { ...captured, term: log.termOf(index), chain, end, ...this.#shape, base }
+    const skippedBytes =
+      end - base.position - (log.start.bytesBefore(end) - log.start.bytesBefore(base.position))
+    const head = { ...captured, term: log.termOf(index), chain, end, ...this.#shape, base }
+    return skippedBytes > 0 ? { ...head, skippedBytes } : head
   }
 
   get #shape(): { readonly segmentBytes: number } {

@@ -42,6 +42,8 @@ export interface SnapshotHead {
   readonly segmentBytes: number
   /** Where the log of the sender begins. */
   readonly base: LogBase
+  /** The positions between `base` and `end` that hold nothing, because segments were closed early. Default: 0. */
+  readonly skippedBytes?: number | undefined
 }
 
 const UINT = z.int().min(0)
@@ -54,7 +56,13 @@ const SCHEMA = z.object({
   configuration: z.base64(),
   segmentBytes: z.int().min(1),
   base: z.base64(),
+  skippedBytes: UINT.optional(),
 })
+
+/** The size of the snapshot's log. */
+export function logBytesOf({ base, end, skippedBytes = 0 }: SnapshotHead): number {
+  return end - base.position - skippedBytes
+}
 
 /** Whether both describe the same snapshot, so that their parts are interchangeable. */
 export function isSameSnapshot(a: SnapshotHead, b: SnapshotHead): boolean {

@@ -19,7 +19,7 @@ import {
   type SnapshotLink,
   type SnapshotOffer,
 } from './snapshot-calls.ts'
-import type { SnapshotHead } from './snapshot-head.ts'
+import { logBytesOf, type SnapshotHead } from './snapshot-head.ts'
 import { unlessAborted } from './unless-aborted.ts'
 
 /** The requested size of a page of rows. */
@@ -104,14 +104,15 @@ export class SnapshotReceiver {
   }
 
   /** Why this member cannot receive the snapshot; `null` if it can. */
-  async #refusal({ segmentBytes, base, end }: SnapshotHead): Promise<string | null> {
+  async #refusal(head: SnapshotHead): Promise<string | null> {
+    const { segmentBytes, base } = head
     const { shape, disk } = this.#options
     if (segmentBytes !== shape.segmentBytes) {
       return `the log of the group has segments of ${segmentBytes} bytes, not of ${shape.segmentBytes}`
     }
     if (this.#incoming !== null || this.#running !== null) return null
     const { freeBytes } = await disk.space()
-    const bytes = end - base.position
+    const bytes = logBytesOf(head)
     // The rows, whose size is unknown, need space too.
     if (freeBytes <= 2 * bytes + segmentBytes) this.#options.makeRoom?.(base.position)
     return freeBytes > bytes ? null : `the log has ${bytes} bytes, and only ${freeBytes} are free`
@@ -162,7 +163,7 @@ export class SnapshotReceiver {
         { from: this.#from, index, end, at: incoming.isSealed ? end : incoming.log.end },
         PHRASES.snapshotReceiving,
       )
-    this.#progress = progressOf(head, incoming.isSealed ? end : incoming.log.end)
+    this.#progress = progressOf(head, incoming.isSealed ? Infinity : incoming.log.integrity.bytes)
     await this.#fetchRows(incoming, head)
     await this.#fetchLog(incoming, head)
     await incoming.seal()
@@ -198,7 +199,7 @@ export class SnapshotReceiver {
       prefetch?.catch(rethrowInvariant)
       await log.write([{ cut: null, records: wanted }])
       log.indexer.onApplied(log.lastIndex)
-      this.#progress = progressOf(head, log.end)
+      this.#progress = progressOf(head, log.integrity.bytes)
       await this.#paced(records.byteLength)
     }
   }
@@ -290,8 +291,9 @@ const LINK_CODES: ReadonlySet<string> = new Set([
   'NOT_IMPLEMENTED',
 ])
 
-function progressOf({ base, end }: SnapshotHead, position: number): SnapshotProgress {
-  return { doneBytes: Math.max(0, position - base.position), totalBytes: end - base.position }
+function progressOf(head: SnapshotHead, receivedBytes: number): SnapshotProgress {
+  const totalBytes = logBytesOf(head)
+  return { doneBytes: Math.min(receivedBytes, totalBytes), totalBytes }
 }
 
 function markOf({ index, term, configuration }: SnapshotHead): SnapshotMark {

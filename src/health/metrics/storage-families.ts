@@ -41,7 +41,7 @@ export class StorageGauges {
     const { durableIndex } = this.#broker.log.status
     // After a snapshot transfer, the machine is ahead of the log that is still open.
     const behind = (index: number): number =>
-      log.end - log.start.endOf(logIndex(Math.max(log.base.index, Math.min(index, log.lastIndex))))
+      log.start.bytesFrom(log.start.endOf(logIndex(Math.max(log.base.index, Math.min(index, log.lastIndex)))))
     const { stampMs } = this.#oldest
     return [
       gauge(

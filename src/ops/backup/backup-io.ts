@@ -225,11 +225,13 @@ async function* pointFrames(
   io: BackupIo,
 ): AsyncGenerator<BackupFrame> {
   using progress = io.startProgress()
-  const start = point.backup.base.end
+  const totalBytes = Math.min(directory.logBytes(point.backup), point.last.end - point.backup.base.end)
+  let doneBytes = 0
   try {
     for await (const frame of framesAt(directory, point)) {
       if (frame.type === 'log') {
-        progress.update(`${activity}: ${bytesProgressText(frame.position - start, point.last.end - start)}`)
+        progress.update(`${activity}: ${bytesProgressText(doneBytes, totalBytes)}`)
+        doneBytes += frame.bytes.byteLength
       }
       yield frame
     }

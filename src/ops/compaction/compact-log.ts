@@ -49,9 +49,11 @@ export async function compactLog(
   const request = { ignoreLagging, brokerGroups }
   const { clock } = group
   const pause = (): Promise<void> => new Promise((resolve) => clock.timer(RETRY_PAUSE_MS, resolve))
+  const totalBytes = plan.copiedBytes + plan.freedBytes
   using progress = operator.startProgress()
   const step = async (floor: number, to: number): Promise<CompactResponse> => {
-    const text = `Compacting: ${bytesProgressText(floor - plan.floor, target - plan.floor)}`
+    const share = (floor - plan.floor) / (target - plan.floor)
+    const text = `Compacting: ${bytesProgressText(Math.round(share * totalBytes), totalBytes)}`
     progress.update(text)
     for (const beganMs = clock.mono(); ; await pause()) {
       try {

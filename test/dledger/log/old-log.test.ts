@@ -28,6 +28,7 @@ const of = (index: number, ...voters: number[]) => ({
 test.each([
   { name: 'log-1', lastIndex: 30, configurations: [] },
   { name: 'log-2', lastIndex: 32, configurations: [of(5, 1, 2, 3), of(19, 1, 2, 4)] },
+  { name: 'log-3', lastIndex: 30, configurations: [] },
 ])('$name opens from its base and its index files, with all that it holds', async (known) => {
   const disk = await diskOf(known.name)
   for (const start of [2 * SEGMENT, 3 * SEGMENT]) {

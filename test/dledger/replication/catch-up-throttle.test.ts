@@ -86,7 +86,7 @@ test('while a member receives a state, less is appended than it receives', () =>
 
 test.each([true, false])('only a standby may fall behind without a limit (standby: %s)', (isStandby) => {
   const log = {
-    start: { endOf: (index: number) => index * MIB },
+    start: { endOf: (index: number) => index * MIB, bytesBefore: (position: number) => position },
     get end() {
       return end * MIB
     },

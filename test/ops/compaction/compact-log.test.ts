@@ -5,7 +5,7 @@ import { compactLog } from '../../../src/ops/compaction/compact-log.ts'
 import { recordingOperator } from '../../support/recording-operator.ts'
 import { skippingClock } from '../../support/simulated/skipping-clock.ts'
 
-const PLAN = { floor: 100, target: 300, brokerGroup: 'b' }
+const PLAN = { floor: 100, target: 300, copiedBytes: 50, freedBytes: 150, brokerGroup: 'b' }
 
 /** Each step frees 100 bytes on member 1. Member 2 deletes nothing, and member 3 does not report. */
 function compaction(failures: () => BrokerError | undefined = () => undefined) {

@@ -50,6 +50,8 @@ export interface NodeSettings
   readonly segmentBytes: number
   readonly recordBytesMax: number
   readonly writeBytesMax: number
+  /** One in this many proposals closes the newest segment early. */
+  readonly proposalsPerClose: number
   readonly tailCacheBytesMax: number
   readonly indexLimits: IndexLimits
   /** The maximum one-way latency without faults. */
@@ -92,6 +94,7 @@ export function drawNodeSettings(seed: number, without: readonly NodeFault[] = [
     segmentBytes,
     recordBytesMax: 8192,
     writeBytesMax: prng.pick([10_000, 20_000, 100_000]),
+    proposalsPerClose: seed % 8 === 3 ? new Prng(seed * 6151 + 33).pick([10, 50, 200]) : Infinity,
     tailCacheBytesMax: prng.pick([500, 4000, 1_000_000]),
     // A separate generator leaves the seed's other settings unchanged.
     indexLimits: new Prng(seed * 7919 + 17).pick([

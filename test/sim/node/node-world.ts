@@ -51,6 +51,7 @@ export class NodeWorld {
   readonly #prng: Prng
   readonly #pace: ClientPace
   readonly #positions: number[] = []
+  #proposals = 0
   readonly #calls = new Map<NodeId, Set<(outcome: Outcome<AppendReply>) => void>>()
   readonly #reads = new NodeReads(this.tally, (error) => this.fail(error))
   #isServing = true
@@ -340,7 +341,9 @@ export class NodeWorld {
     }
     calls.add(end)
     this.#scheduler.at(this.#scheduler.now + DEADLINE_US, () => end({ type: 'unknown' }))
-    member.server.propose({ size: data.byteLength, chunks: [data] }).then(
+    const startsSegment = ++this.#proposals % this.settings.proposalsPerClose === 0
+    if (startsSegment && member.leads) this.tally.add('reached: segment closed early')
+    member.server.propose({ size: data.byteLength, chunks: [data], startsSegment }).then(
       ({ index, reply }) => end({ type: 'applied', index, replies: [reply] }),
       (error: unknown) => {
         const isNone = error instanceof BrokerError && error.outcome === 'none'

@@ -118,6 +118,7 @@ const REACHED: Readonly<Record<Ring, readonly string[]>> = {
     'read',
     'read of a follower',
     'read refused',
+    'segment closed early',
     'state taken',
     'tables behind the log at a start',
     'torn roll of a segment',

@@ -33,6 +33,11 @@ export function freesSpace(command: Chunked): boolean {
   return (declarationOf(command)?.diskSpace ?? 'uses') !== 'uses' || 'isNeededToFreeSpace' in command
 }
 
+/** False if no command of this kind has the bytes of a message or of a ledger entry. */
+export function mayHoldData(kind: number): boolean {
+  return kind !== COMMANDS.advance.kind && DECLARED[kind]?.diskSpace !== 'frees'
+}
+
 /** Lets a full disk accept one command of a kind that `uses` space. The mark does not enter the log. */
 export function neededToFreeSpace(
   command: EncodedCommand,

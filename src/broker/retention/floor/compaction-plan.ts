@@ -17,6 +17,8 @@ export interface PlanRequest {
   /** Why `costs` ends. */
   readonly limit: CompactionLimit
   readonly segmentBytes: number
+  /** The size of the segment of `costs[at]`, which may have been closed early. */
+  readonly sizeOf: (at: number) => number
   /** What the fullest disk can take. */
   readonly roomBytes: number
 }
@@ -37,13 +39,13 @@ const GAIN_SHARE_MIN = 1 / 8
  * data are copied if there is a gain behind them.
  */
 export function planSegments(request: PlanRequest): SegmentPlan {
-  const { costs, segmentBytes, roomBytes } = request
+  const { costs, segmentBytes, sizeOf, roomBytes } = request
   let best = { segments: 0, copiedBytes: 0, freedBytes: 0 }
   let [copiedBytes, freedBytes] = [0, 0]
   for (const [at, { bytes }] of costs.entries()) {
     if (bytes > 0 && bytes > roomBytes + freedBytes) return { ...best, limit: 'diskSpace' }
     copiedBytes += bytes
-    freedBytes += segmentBytes - bytes
+    freedBytes += sizeOf(at) - bytes
     if (freedBytes >= best.freedBytes + GAIN_SHARE_MIN * segmentBytes)
       best = { segments: at + 1, copiedBytes, freedBytes }
   }

@@ -58,9 +58,11 @@ export class Compaction {
       costs: costs.slice(0, fitting),
       limit: fitting < costs.length ? 'retentionSize' : limit,
       segmentBytes,
+      sizeOf: (at) => retained.bytesBetween(floor + at * segmentBytes, floor + (at + 1) * segmentBytes),
       roomBytes: (await room()).bytes,
     })
-    return { ...plan, floor, target: floor + segments * segmentBytes, logBytes: retained.span.end - floor }
+    const logBytes = retained.bytesBetween(floor, retained.span.end)
+    return { ...plan, floor, target: floor + segments * segmentBytes, logBytes }
   }
 
   /**

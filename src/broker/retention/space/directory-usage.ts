@@ -27,7 +27,7 @@ export interface DirectoryParts {
 
 export interface DirectoryUsageOptions {
   readonly disk: Pick<FolderDisk, 'fileSizes'>
-  readonly retained: Pick<RetainedLog, 'span'>
+  readonly retained: Pick<RetainedLog, 'span' | 'bytesBetween'>
   readonly isIndexRebuilding: () => boolean
   readonly clock: Clock
   readonly logger: Logger
@@ -61,8 +61,8 @@ export class DirectoryUsage {
 
   /** The present log, and the other files as last measured. */
   get parts(): DirectoryParts {
-    const { start, end } = this.#options.retained.span
-    return { logBytes: end - start, ...this.#files }
+    const { retained } = this.#options
+    return { logBytes: retained.bytesBetween(retained.span.start, retained.span.end), ...this.#files }
   }
 
   /** An index that is being rebuilt counts with its expected size, so that the log does not take its space. */

@@ -39,7 +39,7 @@ export interface DiskSpace {
   readonly reserveBytes: number
   /** The member would refuse a handover, which blocks proposals until it times out. */
   readonly isStopping?: boolean
-  /** The floor that the member has applied, and the positions of its log. */
+  /** The floor that the member has applied, the start of its log, and that start plus the size of the log. */
   readonly log?: { readonly floor: number; readonly start: number; readonly end: number }
 }
 

@@ -60,7 +60,7 @@ export class LogLimit {
   get logBytes(): number {
     const { retained, view } = this.#options
     const { start, end } = retained.span
-    return end - Math.max(view.floors.position, start)
+    return retained.bytesBetween(Math.max(view.floors.position, start), end)
   }
 
   get progress(): LimitProgress {
@@ -109,7 +109,8 @@ export class LogLimit {
     const newest = retained.appliedEnd - segmentBytes
     const bytesMaxFrom = (position: number): number =>
       bytesMax + (exemptsCopies ? view.copiedBytesFrom(position) : 0)
-    while (target < newest && end - target > bytesMaxFrom(target)) target += segmentBytes
+    while (target < newest && retained.bytesBetween(target, end) > bytesMaxFrom(target))
+      target += segmentBytes
     return { target, bytesMax: bytesMaxFrom(target) }
   }
 

@@ -1,7 +1,8 @@
 /**
  * The segment files of the log. The log is one byte address space: segment k starts at position k * SEGMENT_BYTES and
  * is stored in `log/<start as 20 digits>.segment`. A record that does not fit into the rest of a segment starts the
- * next one. The records alone thus determine the files, which are identical on all members. Files are not preallocated.
+ * next one, and so does a record with which the leader closes a segment early. Each record states its position, so the
+ * records alone determine the files, which are identical on all members. Files are not preallocated.
  */
 import { assert, rethrowInvariant } from '../../../base/assert.ts'
 import type { Disk, DiskFile } from '../../../base/ports.ts'
@@ -44,11 +45,27 @@ export function segmentStart(position: number, segmentBytes: number): number {
   return position - (position % segmentBytes)
 }
 
-/** The position of a new record of `length` bytes: the log's `end` if it fits, otherwise the next segment. */
-export function placeRecord(end: number, length: number, segmentBytes: number): number {
+/** The position of a new record of `length` bytes: the log's `end`, or the next segment if it does not fit or `startsSegment`. */
+export function placeRecord(
+  end: number,
+  length: number,
+  segmentBytes: number,
+  startsSegment = false,
+): number {
   assert(length <= segmentBytes, 'a record fits a segment', { length, segmentBytes })
   const used = end % segmentBytes
-  return used + length <= segmentBytes ? end : end - used + segmentBytes
+  const staysInSegment = startsSegment ? used === 0 : used + length <= segmentBytes
+  return staysInSegment ? end : end - used + segmentBytes
+}
+
+/** The position that a record which states `position` must have, if it follows the log's `end`. */
+export function expectedPosition(
+  end: number,
+  position: number,
+  length: number,
+  segmentBytes: number,
+): number {
+  return placeRecord(end, length, segmentBytes, position % segmentBytes === 0)
 }
 
 /**

@@ -38,7 +38,7 @@ export interface LogOutlook {
 
 export class DiskForecaster {
   readonly #options: DiskForecasterOptions
-  /** Recent samples of the end of the applied log, taken while this member was caught up. */
+  /** Recent samples of the size of the applied log, taken while this member was caught up. */
   #samples: { readonly mono: number; readonly end: number }[] = []
   /** The timestamp of the first entry of the log that begins at `start`. */
   #oldest: { readonly start: number; readonly stampMs: number } | undefined
@@ -74,12 +74,12 @@ export class DiskForecaster {
     const [first, last] = [this.#samples[0], this.#samples.at(-1)]
     if (first === undefined || last === undefined || this.#samples.length < SAMPLES_MIN) return undefined
     const bytesPerMs = (last.end - first.end) / (last.mono - first.mono)
-    const { start, end, segmentBytes } = broker.log.retained.span
+    const { start, segmentBytes } = broker.log.retained.span
     const { space, fileSystems, low } = broker.diskGuard
     const { hours, bytes } = retention()
-    const { tableBytes, indexBytes, checkpointBytes } = broker.directory.parts
+    const { logBytes: retainedBytes, tableBytes, indexBytes, checkpointBytes } = broker.directory.parts
     // The tables, the index and the checkpoint are assumed to grow with the log, so the log gets only its share of the room.
-    const logBytes = Math.max(end - start, segmentBytes)
+    const logBytes = Math.max(retainedBytes, segmentBytes)
     const share = logBytes / (logBytes + tableBytes + indexBytes + checkpointBytes)
     const sizes: Record<string, number> = {
       log: logBytes + checkpointBytes,
@@ -92,7 +92,7 @@ export class DiskForecaster {
     })
     const fullInMs = timeUntilFull({
       roomBytes: low ? 0 : Math.min(...rooms),
-      logBytes: end - start,
+      logBytes: retainedBytes,
       segmentBytes,
       bytesPerMs,
       ageMs: Math.max(1, clock.wall() - (this.#oldest?.stampMs ?? clock.wall())),
@@ -137,7 +137,7 @@ export class DiskForecaster {
    */
   #sample(): void {
     const { broker, clock } = this.#options
-    const end = broker.log.retained.appliedEnd
+    const end = broker.log.retained.appliedBytes
     const isCatchingUp =
       end !== this.#samples.at(-1)?.end && clock.wall() - broker.machine.now > 6 * SAMPLE_MS
     if (isCatchingUp || broker.log.status.leader === 0) this.#samples = []

@@ -151,7 +151,7 @@ function queueGauges({ broker, storage }: MemberFacts): readonly Family[] {
   const { waitingCount, waitingBytes, appendedBytes } = metrics.queue
   // After a snapshot was received, the commit index is ahead of the log that is still open.
   const committed = logIndex(Math.min(status.commitIndex, storage.log.lastIndex))
-  const uncommitted = storage.log.end - storage.log.start.endOf(committed)
+  const uncommitted = storage.log.start.bytesFrom(storage.log.start.endOf(committed))
   return [
     gauge('waiting_commands', 'Commands queued for the next log entry.', waitingCount),
     gauge('waiting_bytes', 'Their bytes.', waitingBytes),

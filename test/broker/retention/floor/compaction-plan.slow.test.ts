@@ -4,7 +4,14 @@ import { type PlanRequest, planSegments } from '../../../../src/broker/retention
 /** Segments of 800 bytes with this much live data. */
 function plan(live: readonly number[], changes: Partial<PlanRequest> = {}): ReturnType<typeof planSegments> {
   const costs = live.map((bytes) => ({ bytes, queuedBytes: bytes }))
-  return planSegments({ costs, limit: 'newestSegment', segmentBytes: 800, roomBytes: 800, ...changes })
+  return planSegments({
+    costs,
+    limit: 'newestSegment',
+    segmentBytes: 800,
+    sizeOf: () => 800,
+    roomBytes: 800,
+    ...changes,
+  })
 }
 
 test('full segments are copied only if there is a gain behind them', () => {

@@ -40,6 +40,7 @@ function setUp({
     span,
     appliedEnd: 5_500,
     sharedEnd: 5_500,
+    bytesBetween: (from: number, to: number) => to - from,
     drained: async () => (span.start = floors.position),
   }
   const log = {

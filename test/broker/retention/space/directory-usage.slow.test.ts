@@ -28,7 +28,10 @@ test('each file counts once toward its part, and set-aside data does not count',
   await link(join(root, 'tables/1.ldb'), join(root, 'tables/2.ldb'))
   const usage = new DirectoryUsage({
     disk: new NodeDisk(root),
-    retained: { span: { start: logPosition(0), end: logPosition(900), segmentBytes: 1_000 } },
+    retained: {
+      span: { start: logPosition(0), end: logPosition(900), segmentBytes: 1_000 },
+      bytesBetween: () => 900,
+    },
     isIndexRebuilding: () => false,
     clock: new ManualClock(),
     logger: new QuietLogger(),
@@ -49,7 +52,7 @@ test('an index that is being rebuilt counts with its former share of the log', a
   let isRebuilding = false
   const usage = new DirectoryUsage({
     disk: { fileSizes: async (folder) => (folder === 'index' ? [index] : []) },
-    retained: { span },
+    retained: { span, bytesBetween: (start, end) => end - start },
     isIndexRebuilding: () => isRebuilding,
     clock: new ManualClock(),
     logger: new QuietLogger(),
@@ -79,7 +82,10 @@ test.each([
         return []
       },
     },
-    retained: { span: { start: logPosition(0), end: logPosition(0), segmentBytes: 1_000 } },
+    retained: {
+      span: { start: logPosition(0), end: logPosition(0), segmentBytes: 1_000 },
+      bytesBetween: () => 0,
+    },
     isIndexRebuilding: () => false,
     clock,
     logger: new QuietLogger(),
@@ -100,7 +106,7 @@ test('a log that shrinks keeps the share of its peak for ten minutes', async () 
   const index = { name: '1.ldb', identity: '1', bytes: 100 }
   const usage = new DirectoryUsage({
     disk: { fileSizes: async (folder) => (folder === 'index' ? [index] : []) },
-    retained: { span },
+    retained: { span, bytesBetween: (start, end) => end - start },
     isIndexRebuilding: () => false,
     clock,
     logger: new QuietLogger(),

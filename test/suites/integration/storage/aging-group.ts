@@ -101,6 +101,10 @@ export class AgingGroup {
     await eventually(() => query(this.#leader.endpoint, { code: RequestCode.DELETE_EXPIRED_COMMITLOG }))
   }
 
+  async retainUntil(isDone: () => boolean | Promise<boolean>): Promise<void> {
+    await vi.waitUntil(() => this.runRetention().then(isDone), WAIT)
+  }
+
   /** Sets the members' clocks ahead. */
   advance(ms: number): void {
     this.#aheadMs += ms
@@ -112,7 +116,7 @@ export class AgingGroup {
   async age(): Promise<void> {
     await this.send(FILLER, ['ordinary'])
     this.advance(AGE_MS)
-    await this.#retainUntil(async () => (await this.storedCount(FILLER)) === 0)
+    await this.retainUntil(async () => (await this.storedCount(FILLER)) === 0)
     // The round that deleted the message may have been a periodic one, which is still running.
     await this.runRetention()
   }
@@ -126,7 +130,7 @@ export class AgingGroup {
     )
     await this.fill(FILLER, SEGMENT_MIB + 2)
     await this.age()
-    await this.#retainUntil(() => !segments.some((path) => existsSync(path)))
+    await this.retainUntil(() => !segments.some((path) => existsSync(path)))
   }
 
   /** Stops a member, starts it again, and waits until the group is healthy. */
@@ -241,10 +245,6 @@ export class AgingGroup {
     await this.#client.close()
     await this.group.close()
     rmSync(join(this.#clockFile, '..'), { recursive: true })
-  }
-
-  async #retainUntil(isDone: () => boolean | Promise<boolean>): Promise<void> {
-    await vi.waitUntil(() => this.runRetention().then(isDone), WAIT)
   }
 
   async #follow(leader: Member): Promise<void> {
