@@ -2,7 +2,6 @@
  * The leader's cleanup of lite topics: deletes the subscriptions of departed clients, and empty lite topics without
  * subscribers. `apply` checks again, so anything that was used meanwhile is kept.
  */
-import type { Millis } from '../../base/brand.ts'
 import { BULK_STEP_COST_MAX, LITE_CHECK_MS, LITE_LEASE_MS } from '../../base/limits.ts'
 import type { BrokerContext } from '../context.ts'
 import type { ClientLiveness } from '../consume/client-liveness.ts'

@@ -75,7 +75,8 @@ test('retention keeps what a client holds, however long nobody led before', asyn
   await sim.finish(sim.receive({ invisibleMs: 3 * hourMs }))
   let sent = 0
   const bodies = (): string[] => Array.from({ length: 20 }, () => `${sent++}`.padEnd(100, 'x'))
-  for (let batch = 0; batch < 75; batch++) await sim.send('t', bodies())
+  await sim.finish(sim.admin.createTopic('unread', 0, 1))
+  for (let batch = 0; batch < 75; batch++) await sim.send('unread', bodies())
   await sim.run(1.5 * hourMs, 10_000)
   await sim.send('t', bodies())
   await sim.run(20_000, 1_000)

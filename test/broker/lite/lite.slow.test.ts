@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { LITE_EMPTY_MS, LITE_IDLE_MS, LITE_LEASE_MS } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { bodyText, groupRequest, LONG_TICKS, requestKey, typed } from '../../support/simulated/sim-broker.ts'
@@ -172,7 +172,6 @@ test('dead letters of lite topics that nobody reads keep nobody from what is his
 
 /** The log loses what is older than an hour. */
 const HOUR = { ...LONG_TICKS, segmentBytes: 1 << 17, retention: { hours: 1, bytes: undefined, awayBytes: 0 } }
-/** For tests that skip time by an outage. */
 
 /** Lets three hours pass in which other messages fill the log. */
 async function passHours({ sim }: LiteWorld): Promise<void> {
@@ -187,8 +186,25 @@ async function passHours({ sim }: LiteWorld): Promise<void> {
   expect(sim.broker.machine.floor).toBeGreaterThan(0)
 }
 
-test('what a client left in a lite topic that nobody reads any more goes with the retention, and then the lite topic', async () => {
+test('what a client left in a lite topic stays for its return, as an absent holder', async () => {
   const world = await LiteWorld.start(HOUR)
+  await world.sync('one', ['a', 'b'])
+  await world.send('a', ['a1', 'a2'])
+  await world.receive('one', { messagesMax: 1 })
+  await world.sync('one', [], { action: 'leave' })
+  await passHours(world)
+  await world.sync('one', ['b'])
+  await world.send('b', ['b1'])
+  await world.take('one')
+  await world.sim.run(11_000, 1_000)
+  expect(world.sim.broker.retention.overdue.account.holdings).toMatchObject([{ messages: 2, isAbsent: true }])
+  await world.sync('one', ['a'])
+  expect(await world.take('one')).toEqual(['a1', 'a2'])
+})
+
+test('near the limit of lite topics, what a client left goes with the retention, and then the lite topic', async () => {
+  const world = await LiteWorld.start(HOUR)
+  vi.spyOn(world.sim.broker.machine, 'isNearLiteLimit').mockReturnValue(true)
   await world.sync('one', ['a'])
   await world.send('a', ['a1', 'a2'])
   await world.receive('one', { messagesMax: 1 })
@@ -201,7 +217,7 @@ test('what a client left in a lite topic that nobody reads any more goes with th
   expect(later.liteTopics).toEqual([])
 })
 
-test('dead letters of lite topics that nobody subscribes to again go with the retention', async () => {
+test('dead letters of lite topics that nobody subscribes to wait for a subscriber', async () => {
   const world = await LiteWorld.start(HOUR)
   const { machine } = world.sim.broker
   await world.sync('one', ['a'])
@@ -217,9 +233,8 @@ test('dead letters of lite topics that nobody subscribes to again go with the re
   }
   expect(parked()).toBe(1)
   await passHours(world)
-  expect(parked()).toBe(0)
   await world.sync('one', ['a'])
-  expect(await world.take('one')).toEqual([])
+  expect([await world.take('one'), parked()]).toEqual([['a1'], 0])
 })
 
 test('a message that its client puts off for a while comes again then, and that is no attempt', async () => {

@@ -127,9 +127,10 @@ test('a backlog that retention removes is previewed, counted and logged', async 
   const { sim } = world
   await world.publish('a/b', BACKLOG)
   await fill(world, 4)
+  await sim.run(1.5 * HOUR_MS, 10_000)
   await world.publish('a/b', ['recent'])
   const settings = new SettingsOperations(sim.broker)
-  const smaller = [{ scope: 'group', name: '', key: 'retention.bytes', value: 2.5 * SEGMENT_BYTES }] as const
+  const smaller = [{ scope: 'group', name: '', key: 'retention.hoursMax', value: 1 }] as const
   const { unread } = await sim.finish(settings.preview(smaller))
   expect(unread).toContainEqual({ topic: '(any)', consumerGroup: '(MQTT sessions)', messages: 280 })
   await sim.finish(settings.change(requestKey(), smaller, true))
@@ -140,7 +141,7 @@ test('a backlog that retention removes is previewed, counted and logged', async 
   await expectKept(world, ['recent'], 280)
 })
 
-test('messages that retention removes before they were relayed are counted and logged', async () => {
+test('messages that wait to be relayed outlast the size limit, and their loss at a hard limit is counted', async () => {
   const sim = await startWithTopic(SMALL_RETENTION)
   const { log, classic, machine } = sim.broker
   await sim.finish(sim.admin.createTopic('orders', 1, 8))
@@ -151,6 +152,10 @@ test('messages that retention removes before they were relayed are counted and l
     await sim.finish(log.propose(encodeCommand(command)))
   await sim.finish(classic.send(storeMessages(classicSend({ originMqttTopic: 'orders/1' }))))
   await fillTopic(sim, 7)
+  expect([machine.floor > 0, machine.mqtt.relayQueue?.minOffset]).toEqual([true, 0])
+  const limit = [{ scope: 'group', name: '', key: 'retention.hoursMax', value: 1 }] as const
+  await sim.finish(new SettingsOperations(sim.broker).change(requestKey(), limit, true))
+  await sim.run(1.1 * HOUR_MS, 10_000)
   expect([machine.mqtt.relayQueue?.minOffset, machine.faults()]).toEqual([1, []])
   expect(machine.mqtt.counters.fields.lost).toBe(1)
   expect(sim.logger.phrases).toContain('MQTT sessions lost messages to retention')
@@ -198,8 +203,7 @@ test('a full disk refuses publishes first and then every batch, and retention st
   sim.clock.advance(2 * HOUR_MS)
   await sim.run(30_000, 500)
   expect(sim.broker.log.retained.span.start).toBeGreaterThanOrEqual(3 * SEGMENT_BYTES)
-  // The unacknowledged will `gone` has expired in the newest segment.
-  await expectKept(world, [], 1)
+  await expectKept(world, [])
 })
 
 test('a relay queue keeps relayed messages only until its group becomes the home group', async () => {

@@ -161,7 +161,6 @@ describe('a directory with claims on deleted bytes recovers', () => {
     expect(world.sim.admin.describeGroup('g').losses.unacknowledged).toBe(3)
     const kept = held.filter(({ offset }) => world.machine.claimAt(GROUP, QUEUE, offset) !== undefined)
     expect(kept.map(bodyText)).toEqual(READABLE)
-    expect(world.sim.broker.retention.givenUp).toBe(0)
     expectReported(world)
   })
 

@@ -186,7 +186,7 @@ describe('while another group yields', () => {
       const above = nextSegment(sim)
       await fill(sim, 'bulk', 1)
       sim = await restart(sim)
-      await raiseFloor(sim, above)
+      await raiseFloor(sim, above + 5 * SEGMENT_BYTES)
       expect(sim.admin.describeGroup('hog').losses.unacknowledged).toBeGreaterThan(0)
       await sim.run(HOUR_MS, 60_000)
       const bodies = await drain(sim, topic)

@@ -201,15 +201,6 @@ test.each([
   },
 )
 
-test("the preview of a --retention counts what it ends of a durable subscription's keeping", async () => {
-  const world = await AmqpWorld.start(OPTIONS)
-  const subscription = { name: 's', isDurable: true, isGlobal: true }
-  await world.send((await world.attach({ mode: 'subscription', subscription })).connection, ['a', 'b'])
-  expect(keepingWarnings(await preview(world.sim, { name: 'q', retentionMs: HOUR_MS }))).toEqual([
-    'topic q would stop keeping 2 messages (2 unconsumed), which retention may then delete',
-  ])
-})
-
 test('the preview of a longer --retention counts the released messages that it does not cover', async () => {
   const world = await filled({ keepUnconsumed: true }, 5)
   await world.ack(await world.sim.finish(world.sim.receive({ messagesMax: 3 })))

@@ -12,7 +12,7 @@ import {
   LITE_TOPICS_MAX,
   LITE_TOPICS_PER_TOPIC_MAX,
 } from '../../../base/limits.ts'
-import type { QueueNumber } from '../primitives.ts'
+import type { QueueNumber, TopicId } from '../primitives.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
 import { LEGACY_LITE } from './legacy.ts'
 import type { LiteSubscription, LiteTopic } from './lite-topics.ts'
@@ -68,15 +68,20 @@ function isEmpty({ source, subscribers }: LiteTopic): boolean {
   return subscribers === 0 && source.minOffset === source.nextOffset
 }
 
-function idleTimeoutMs({ lite, topics }: MachineState, { positions, topicId }: LiteTopic): number {
-  const expirationMs = topics.byId.get(topicId)?.liteExpirationMs ?? 0
-  // A wildcard group misses nothing, because it gets a new position when the lite topic is created again.
-  const hasPosition = [...positions.values()].some(({ group }) => !group.isWildcard)
-  if (expirationMs === 0 && !hasPosition) return LITE_EMPTY_MS
-  const isNearLimit =
+/** Whether a parent, or the broker group, has used half of a limit of lite topics. */
+export function isNearLiteLimit({ lite }: MachineState, topicId: TopicId): boolean {
+  return (
     lite.of(topicId).size > LITE_TOPICS_PER_TOPIC_MAX / 2 ||
     lite.byQueue.size > LITE_TOPICS_MAX / 2 ||
     lite.positions > LITE_POSITIONS_MAX / 2
+  )
+}
+
+function idleTimeoutMs(state: MachineState, { positions, topicId }: LiteTopic): number {
+  const expirationMs = state.topics.byId.get(topicId)?.liteExpirationMs ?? 0
+  // A wildcard group misses nothing, because it gets a new position when the lite topic is created again.
+  const hasPosition = [...positions.values()].some(({ group }) => !group.isWildcard)
+  if (expirationMs === 0 && !hasPosition) return LITE_EMPTY_MS
   const idleMs = expirationMs === 0 ? LITE_IDLE_MS : expirationMs
-  return isNearLimit ? Math.min(idleMs, LITE_IDLE_NEAR_LIMIT_MS) : idleMs
+  return isNearLiteLimit(state, topicId) ? Math.min(idleMs, LITE_IDLE_NEAR_LIMIT_MS) : idleMs
 }

@@ -2,7 +2,7 @@
 import type { Millis } from '../../../base/brand.ts'
 import type { ClientHash, GroupId, QueueNumber, TopicId } from '../commands.ts'
 import { keyText } from '../state.ts'
-import { isUnused } from '../lite/lite-idle.ts'
+import { isNearLiteLimit, isUnused } from '../lite/lite-idle.ts'
 import { liteKeyOf } from '../lite/lite-topics.ts'
 import type { LiteSubscriptionView, LiteTopicView } from '../view.ts'
 import { FifoReads } from './fifo-reads.ts'
@@ -40,6 +40,16 @@ export abstract class LiteReads extends FifoReads {
   isLiteUnused(queue: QueueNumber, now: Millis): boolean {
     const lite = this.state.lite.byQueue.get(queue)
     return lite !== undefined && isUnused(this.state, lite, now)
+  }
+
+  isNearLiteLimit(topicId: TopicId): boolean {
+    return isNearLiteLimit(this.state, topicId)
+  }
+
+  /** Whether a queue is a lite topic to which no client of this group subscribes. A wildcard group reads all of them. */
+  isLiteLeft(groupId: GroupId, queue: QueueNumber): boolean {
+    const position = this.state.lite.byQueue.get(queue)?.positions.get(groupId)
+    return position?.readers === 0 && !position.group.isWildcard
   }
 
   /** The parent of a wildcard group that still lacks a position in some lite topic. */

@@ -34,7 +34,7 @@ export class KeptBytes {
   #byPayer = new Map<TopicId, number>()
   #keepers: ReadonlyMap<TopicId, Keepers> = new Map()
   /** The topics that pay for a keeper. */
-  #payers: ReadonlySet<TopicId> = new Set()
+  #payers = new Set<TopicId>()
   #total = 0
   #sentBytesPerSecond = 0
   /** The result of the running measurement. Sends are added too, because it may have passed their topic. */
@@ -79,7 +79,7 @@ export class KeptBytes {
     return (isWaiting || isLonger || this.#payers.has(id)) && ownerGroupOf(name) === undefined
   }
 
-  /** Whether the last measurement found a keeper for which the topic pays. */
+  /** Whether a topic pays for a keeper, or has been charged a send since the last measurement. */
   pays(topicId: TopicId): boolean {
     return this.#payers.has(topicId)
   }
@@ -98,6 +98,7 @@ export class KeptBytes {
 
   add(topicId: TopicId, bytes: number): void {
     this.#total += bytes
+    this.#payers.add(topicId)
     addTo(this.#byPayer, topicId, bytes)
     if (this.#next !== undefined) addTo(this.#next, topicId, bytes)
   }

@@ -51,8 +51,26 @@ export function debtsIn(view: MachineView, keeping: Keeping, queue: QueueView, e
     .filter(({ start }) => start < end)
 }
 
-/** A group reads its retry topics without a subscription, so progress in any of its topics counts there. */
-export function subscriber(view: MachineView, group: GroupView, topic: TopicView): Holder {
+/** The groups that hold a queue's messages. Lite topics that clients have left yield once their number is short. */
+export function holdingGroups(
+  view: MachineView,
+  keeping: Keeping,
+  topic: TopicView,
+  queue: QueueView,
+): GroupView[] {
+  return keeping.groupsOf(topic).filter((group) => {
+    if (view.isLiteLeft(group.id, queue.queue)) return !view.isNearLiteLimit(topic.id)
+    return !isBroadcasting(group) || group.subscriptions.byTopicId.get(topic.id)?.fields.isLasting !== false
+  })
+}
+
+/**
+ * A group reads its retry topics without a subscription, so progress in any of its topics counts there. The lite topics that its
+ * clients have left are one absent holder, however busy the others are.
+ */
+export function subscriber(view: MachineView, group: GroupView, topic: TopicView, queue: QueueView): Holder {
+  if (view.isLiteLeft(group.id, queue.queue))
+    return { ...holderOf('subscription', group.name, topic.id), key: `lite ${topic.id} ${group.name}` }
   const own = group.subscriptions.byTopicId.get(topic.id)
   const progressedAt = (own === undefined ? group.subscriptions.all() : [own]).reduce(
     (latest, { fields }) => Math.max(latest, progressOf(view, fields)),
@@ -62,19 +80,14 @@ export function subscriber(view: MachineView, group: GroupView, topic: TopicView
 }
 
 function topicDebts(view: MachineView, keeping: Keeping, topic: TopicView, queue: QueueView): Debt[] {
-  const groups = keeping
-    .groupsOf(topic)
-    .filter(
-      (group) =>
-        !isBroadcasting(group) || group.subscriptions.byTopicId.get(topic.id)?.fields.isLasting !== false,
-    )
+  const groups = holdingGroups(view, keeping, topic, queue)
   const forwards = [...view.forwards()].filter(({ from }) => from === topic.id)
   const debts = owedIn(view, { topic, groups, forwards, isForAll: false }, queue).positions.map(
     ({ group, forward, start }) => ({
       holder:
         group === undefined
           ? holderOf('forward', view.topicById(forward?.to ?? NO_TOPIC)?.name ?? '', topic.id)
-          : subscriber(view, group, topic),
+          : subscriber(view, group, topic, queue),
       start,
     }),
   )

@@ -17,7 +17,7 @@ import type { QueueView } from '../../machine/view.ts'
 import { entryTimeOf, offsetByTime } from '../../queue/offset-by-time.ts'
 import { QueueScans } from '../keeping/queue-scans.ts'
 import { hardLimitMs } from '../retention-kinds.ts'
-import { debtsIn, type Holder, subscriber } from './holders.ts'
+import { debtsIn, type Holder, holdingGroups, subscriber } from './holders.ts'
 import { OverdueAccount, type QueueShare } from './overdue-account.ts'
 
 /** The keys of the holders whose messages are not spared. */
@@ -139,17 +139,16 @@ export class OverdueMessages {
   }
 
   /** Leaves out the groups whose subscription keeps nothing, and those for which the messages are kept anyway. */
-  #strandedIn({ queue, topicId }: QueueView, groupIds: readonly GroupId[]): Stranded[] {
+  #strandedIn(queue: QueueView, groupIds: readonly GroupId[]): Stranded[] {
     const { view } = this.#options
-    const [topic, keeping] = [view.topicById(topicId), this.#keeping()]
+    const [topic, keeping] = [view.topicById(queue.topicId), this.#keeping()]
     if (topic === undefined) return []
     const keepers = keeping.of(topic)?.groups ?? []
-    return keeping
-      .groupsOf(topic)
+    return holdingGroups(view, keeping, topic, queue)
       .filter((group) => groupIds.includes(group.id) && !keepers.includes(group))
       .map((group) => ({
-        holder: subscriber(view, group, topic),
-        offsets: [...view.strandedIn(group.id, queue, { withAcked: true })],
+        holder: subscriber(view, group, topic, queue),
+        offsets: [...view.strandedIn(group.id, queue.queue, { withAcked: true })],
       }))
   }
 

@@ -1,6 +1,6 @@
 /** The memory of a member does not depend on the number of messages that were moved. */
 import { expect, test } from 'vitest'
-import { logPosition, queueOffset } from '../../../../src/base/brand.ts'
+import { queueOffset } from '../../../../src/base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../../../../src/base/limits.ts'
 import { LiveData } from '../../../../src/broker/retention/floor/live-data.ts'
 import { MessageMover } from '../../../../src/broker/retention/floor/message-mover.ts'
