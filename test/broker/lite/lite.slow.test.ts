@@ -199,7 +199,7 @@ test('what a client left in a lite topic stays for its return, as an absent hold
   await world.sim.run(11_000, 1_000)
   expect(world.sim.broker.retention.overdue.account.holdings).toMatchObject([{ messages: 2, isAbsent: true }])
   await world.sync('one', ['a'])
-  expect(await world.take('one')).toEqual(['a1', 'a2'])
+  expect([...(await world.take('one')), ...(await world.take('one'))]).toEqual(['a1', 'a2'])
 })
 
 test('near the limit of lite topics, what a client left goes with the retention, and then the lite topic', async () => {

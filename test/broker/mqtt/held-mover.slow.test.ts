@@ -150,7 +150,11 @@ test('messages that wait to be relayed outlast the size limit, and their loss at
     { type: 'setBrokerGroup', group: knownGroup('b'), isOwn: false } as const,
   ])
     await sim.finish(log.propose(encodeCommand(command)))
-  await sim.finish(classic.send(storeMessages(classicSend({ originMqttTopic: 'orders/1' }))))
+  await sim.finish(
+    classic.send(
+      storeMessages(classicSend({ originMqttTopic: 'orders/1' }, { nowMs: sim.broker.storeTime() })),
+    ),
+  )
   await fillTopic(sim, 7)
   expect([machine.floor > 0, machine.mqtt.relayQueue?.minOffset]).toEqual([true, 0])
   const limit = [{ scope: 'group', name: '', key: 'retention.hoursMax', value: 1 }] as const

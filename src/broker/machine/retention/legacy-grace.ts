@@ -5,10 +5,8 @@
  * Grace row: u8 version, u64 reviewed paused ms, u64 ends at.
  */
 import { Reader, type Writer } from '../../../base/bytes.ts'
-import { OUTAGE_MS_MIN } from '../../../base/limits.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_GRACE } from '../rows/tables.ts'
-import { LEGACY_RETENTION } from './legacy.ts'
 
 /** The leader's latest decision. */
 export interface Grace {
@@ -21,20 +19,6 @@ export interface Grace {
 /** Replaces the decision. */
 export interface SetGrace extends Grace {
   readonly type: 'setGrace'
-}
-
-interface GraceState {
-  readonly level: number
-  readonly grace: Grace
-  readonly timeWithLeader: number
-  readonly pausedMs: number
-}
-
-export function isInGrace(state: GraceState): boolean {
-  const legacy = LEGACY_RETENTION[state.level]
-  if (legacy?.hasGrace !== true || legacy.omitsGrace) return false
-  const { grace, timeWithLeader, pausedMs } = state
-  return pausedMs - grace.reviewedPausedMs >= OUTAGE_MS_MIN || timeWithLeader < grace.endsAt
 }
 
 /** The decision as a row, which exists from the first `setGrace` on. */

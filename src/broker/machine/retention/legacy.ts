@@ -1,4 +1,5 @@
 /** The rules of retention at older format levels. */
+import { OUTAGE_MS_MIN } from '../../../base/limits.ts'
 import { isDeadLetterTopic } from '../catalog/topics.ts'
 import type { Refused } from '../commands.ts'
 import { below, legacyTable } from '../legacy-table.ts'
@@ -16,6 +17,7 @@ import {
 } from '../levels.ts'
 import { InferredReaders, type LegacyReadersView } from '../subscription/legacy-readers.ts'
 import type { TopicView } from '../view.ts'
+import type { Grace } from './legacy-grace.ts'
 
 export const LEGACY_RETENTION = legacyTable({
   /** A rising floor drops the parked messages of FIFO groups. */
@@ -28,8 +30,6 @@ export const LEGACY_RETENTION = legacyTable({
   /** The entries of ledgers do not expire for a while after an outage (`legacy-grace.ts`). */
   hasGrace: below(OVERDUE_LEVEL, true),
   omitsProgress: below(OVERDUE_LEVEL, true),
-  /** A trim cannot state what the leader found owed. */
-  omitsOwedFrom: below(OVERDUE_LEVEL, true),
   /** A durable JMS subscription keeps its messages as `keepUnconsumed` does, unless the topic has its own retention time. */
   keepsForDurable: below(OVERDUE_LEVEL, true),
   /** No topic keeps messages beyond the retention of the log. */
@@ -44,6 +44,20 @@ export const LEGACY_RETENTION = legacyTable({
   readers: below(SUBSCRIPTIONS_LEVEL, (view: LegacyReadersView) => new InferredReaders(view)),
   decidingPosition: below(SUBSCRIPTIONS_LEVEL, furthestForDeadLetters),
 })
+
+interface GraceState {
+  readonly level: number
+  readonly grace: Grace
+  readonly timeWithLeader: number
+  readonly pausedMs: number
+}
+
+export function isInGrace(state: GraceState): boolean {
+  const legacy = LEGACY_RETENTION[state.level]
+  if (legacy?.hasGrace !== true || legacy.omitsGrace) return false
+  const { grace, timeWithLeader, pausedMs } = state
+  return pausedMs - grace.reviewedPausedMs >= OUTAGE_MS_MIN || timeWithLeader < grace.endsAt
+}
 
 function refuseMerge(): Refused {
   const message = `merging moved rows needs format level ${MERGE_MOVED_LEVEL}`

@@ -1,7 +1,8 @@
 /** The part of `MachineView` that reads the floor, pins, and moved and stranded messages. */
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
 import type { GroupId, Pointer, QueueNumber, TopicId } from '../commands.ts'
-import { type Grace, isInGrace } from '../retention/legacy-grace.ts'
+import type { Grace } from '../retention/legacy-grace.ts'
+import { isInGrace } from '../retention/legacy.ts'
 import type { Losses } from '../retention/losses.ts'
 import { neededMessages, strandedGroups } from '../retention/needed-messages.ts'
 import type { QueuePlace } from '../fifo/parked.ts'

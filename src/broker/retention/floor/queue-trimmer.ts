@@ -7,7 +7,7 @@ import { proposeUntilFinished } from '../../bulk-driver.ts'
 import type { BrokerContext } from '../../context.ts'
 import type { QueueEntry, QueueNumber, Trim } from '../../machine/commands.ts'
 import { encodeCommand } from '../../machine/index.ts'
-import { LEGACY_RETENTION } from '../../machine/retention/legacy.ts'
+import { OVERDUE_LEVEL } from '../../machine/levels.ts'
 import type { TrimmedQueue } from '../../machine/retention/release-commands.ts'
 import type { MachineView } from '../../machine/machine-view.ts'
 import type { QueueView, TopicView } from '../../machine/view.ts'
@@ -117,7 +117,7 @@ export class QueueTrimmer {
     dueEnd: QueueOffset,
     yielding: Yielding,
   ): Promise<TrimmedQueue> {
-    const isChecked = !LEGACY_RETENTION[this.#view.level]?.omitsOwedFrom
+    const isChecked = this.#view.level >= OVERDUE_LEVEL
     const owedFrom = isChecked ? this.#kept.releaseCheck().firstOwed(queue) : undefined
     const end = queueOffset(Math.min(limit.minOffset, dueEnd))
     const { minOffset, ended } = await this.#overdue.trimLimit(queue, end, yielding)

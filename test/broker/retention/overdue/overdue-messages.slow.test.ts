@@ -221,6 +221,17 @@ async function parked(retention = {}, bodies = ['parked']) {
   return world
 }
 
+test('a leader ends the grace period that an outage starts at the level of the last release', async () => {
+  const world = await start({}, { oldLevel: 18 })
+  await world.sim.broker.close()
+  world.sim.clock.advance(HOUR_MS)
+  await world.restart(world.options)
+  await world.post(['after'])
+  expect(world.machine.graceEnd).toBeDefined()
+  await world.retain()
+  expect(world.machine.graceEnd).toBeUndefined()
+})
+
 describe('a hard limit', () => {
   test.each([
     ['retention.hoursMax', { hoursMax: 3 * RETENTION.hours }, 0],
