@@ -59,11 +59,13 @@ export class MemberFilters {
         own.set(subscription.topic, filter)
     }
     await Promise.all([...own].map(([topic, filter]) => this.#filters.prepare(group, topic, filter)))
+    if (group.classic?.members.some(({ clientId }) => clientId === member.clientId) !== true)
+      this.#filters.forgetFormerMembers(group)
     await join()
     this.#noteHeartbeat(group, member, own)
     await Promise.all(
-      [...own].map(
-        async ([topic, filter]) => this.#filters.use(group, topic, filter, member.clientId).settled,
+      [...own].map(async ([topic, filter]) =>
+        this.#filters.useAsMember(group, topic, filter, member.clientId),
       ),
     )
   }
@@ -73,7 +75,7 @@ export class MemberFilters {
     const clientId = this.#heard.get(group)?.clientIds.get(pull.peer ?? '')
     if (clientId === undefined || isRetryTopic(pull.topic)) return undefined
     const filter = pull.isGroupFilter === true ? this.#ownFilter(group, pull) : pull.filter
-    return filter && this.#filters.use(group, pull.topic, filter, clientId).settled
+    return filter && this.#filters.useAsMember(group, pull.topic, filter, clientId)
   }
 
   /** The running filters that the pull must respect, if any. */

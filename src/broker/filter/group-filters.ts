@@ -117,12 +117,32 @@ export class GroupFilters extends LeaderJob {
     // After a long silence, the lease of one of several filters no longer covers a whole lifetime.
     const isRecorded = known !== undefined && !(filters.areSeveral && silentMs(known, mono) > RENEWAL_MS)
     running.usedMono = mono
+    running.isWaived &&= filters.ofMembers.get(clientId) === running
     if (clientId !== '') running.clientId = clientId
     return {
       filters,
       running,
       settled: isRecorded ? undefined : this.#started(group, topic, filters, filter),
     }
+  }
+
+  /** As `use`, by a classic member. Wait for the result, if there is one. */
+  useAsMember(
+    group: GroupView,
+    topic: string,
+    filter: MessageFilter,
+    clientId: string,
+  ): FilterCall['settled'] {
+    const { filters, running, settled } = this.use(group, topic, filter, clientId)
+    filters.ofMembers.set(clientId, running)
+    return settled
+  }
+
+  /** Call it before a classic consumer joins, which may be a former member that has restarted. */
+  forgetFormerMembers({ id, classic }: GroupView): void {
+    const present = new Set(classic?.members.map(({ clientId }) => clientId))
+    for (const { ofMembers } of this.#byGroup.get(id)?.values() ?? [])
+      for (const clientId of ofMembers.keys()) if (!present.has(clientId)) ofMembers.delete(clientId)
   }
 
   /** A consumer is too busy to read. That starts no filter, because the consumer may never read. */
@@ -139,7 +159,12 @@ export class GroupFilters extends LeaderJob {
     await this.#record.lease(group, topic, filters)
   }
 
-  /** Ends the filter with this `filterId` at once. False if it is not running. Throws NOT_LEADER and BAD_REQUEST. */
+  /**
+   * Ends the filter with this `filterId` at once. False if it is not running. Throws NOT_LEADER and BAD_REQUEST.
+   *
+   * A classic member cannot take a message from another member's queue, and its next pull would start the filter again. Its filter
+   * is therefore waived instead, until a further consumer uses it. A new leader knows no waiver, which loses no message.
+   */
   async end(group: GroupView, topic: string, id: string): Promise<boolean> {
     if (!this.#options.log.leading) throw notLeader()
     const filters = this.open(group, topic)
@@ -147,6 +172,14 @@ export class GroupFilters extends LeaderJob {
     if (running === undefined) return false
     if (running.callCount > 0)
       throw new BrokerError('BAD_REQUEST', `a consumer is receiving with filter ${id}; stop it first`)
+    const isPulled = group.classic?.members.some(
+      ({ clientId }) => filters.ofMembers.get(clientId) === running,
+    )
+    if (isPulled === true && filters.areSeveral) {
+      filters.waive(running)
+      this.#wake(topic, filters)
+      return true
+    }
     await this.#record.end(group, topic, distinctText(running.filter))
     running.usedMono = -Infinity
     await this.#settle(group, topic, filters)

@@ -4,6 +4,7 @@
  * A filter runs from its first use until `FILTER_LIFETIME_MS` after its last, whichever client or protocol uses it. Times are
  * monotonic.
  */
+import { assert } from '../../base/assert.ts'
 import type { QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { FILTER_LIFETIME_MS, RUNNING_FILTERS_MAX } from '../../base/limits.ts'
@@ -19,6 +20,8 @@ export interface RunningFilter {
   usedMono: number
   /** The last client that has used the filter, for operators. It can be empty. */
   clientId: string
+  /** An operator has ended the filter, but classic members still pull with it. It holds up no message. Rule: it is one of several. */
+  isWaived: boolean
 }
 
 /** A message at which a consumer has stopped, because only another consumer's filter matches it. */
@@ -33,6 +36,8 @@ export class RunningFilters {
   /** Changes whenever a held pull may be able to continue. */
   revision = 0
   readonly waits = new Map<QueueNumber, FilterWait>()
+  /** By client id, the filter that each classic member has last used. It can list members that have left. */
+  readonly ofMembers = new Map<string, RunningFilter>()
 
   get areSeveral(): boolean {
     return this.all.length > 1
@@ -60,7 +65,7 @@ export class RunningFilters {
   add(filter: MessageFilter, usedMono: number): RunningFilter {
     this.remove((one) => isStandIn(one.filter) && isNamedBy(filter, one.filter.text))
     this.requireRoom()
-    const running = { filter, callCount: 0, usedMono, clientId: '' }
+    const running = { filter, callCount: 0, usedMono, clientId: '', isWaived: false }
     this.all = [...this.all, running]
     return running
   }
@@ -78,8 +83,15 @@ export class RunningFilters {
 
   remove(isRemoved: (running: RunningFilter) => boolean): void {
     this.all = this.all.filter((running) => !isRemoved(running))
+    if (!this.areSeveral) for (const running of this.all) running.isWaived = false
     for (const [queue, { wantedBy }] of this.waits)
       if (!this.areSeveral || this.find(wantedBy) === undefined) this.waits.delete(queue)
+  }
+
+  waive(running: RunningFilter): void {
+    assert(this.areSeveral, 'a waived filter is one of several')
+    running.isWaived = true
+    for (const [queue, { wantedBy }] of this.waits) if (wantedBy === running.filter) this.waits.delete(queue)
   }
 
   /** A consumer's own filter matches the message, which therefore waits no longer. */
@@ -89,7 +101,7 @@ export class RunningFilters {
 
   /** Whether a running filter wants a message that a consumer's own filter has rejected. If so, the message waits. */
   holds(queue: QueueNumber, offset: QueueOffset, matches: (filter: MessageFilter) => boolean): boolean {
-    const wantedBy = this.all.find(({ filter }) => matches(filter))?.filter
+    const wantedBy = this.all.find(({ filter, isWaived }) => !isWaived && matches(filter))?.filter
     if (wantedBy !== undefined) this.waits.set(queue, { offset, wantedBy })
     return wantedBy !== undefined
   }

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { filterId } from '../../../src/broker/filter/message-filter.ts'
 import { filterWarnings } from '../../../src/health/status/member/filter-waits.ts'
 import { diagnoseGroup } from '../../../src/health/diagnosis/diagnose-group.ts'
@@ -46,6 +46,62 @@ test('a held pull waits, and ends with the other filter', async () => {
   await world.wait(500)
   expect([isEnded, (await held).nextOffset]).toEqual([true, 2])
   expect(await world.pull('old', 2)).toEqual([['paid3', 'paid4'], 5])
+})
+
+describe('the ended filter of a member that goes on pulling', () => {
+  /** The queue belongs to `old`, which has stopped at the message for `new`. */
+  async function ended(): Promise<FilterWorld> {
+    const world = await rolling()
+    await world.pull('old', 0)
+    expect(await world.end(WIDE)).toBe(true)
+    await world.heartbeat('new', WIDE)
+    await world.pull('new', 4)
+    return world
+  }
+
+  test('holds up no queue of another member, and still selects its own messages', async () => {
+    const world = await ended()
+    expect(filterWarnings(world.sim.broker)).toEqual([])
+    expect(await world.pull('old', 2)).toEqual([['paid3'], 4])
+    expect(await world.pull('new', 2)).toEqual([['refunded2', 'paid3'], 4])
+  })
+
+  test('ends a held pull', async () => {
+    const world = await rolling()
+    let isEnded = false
+    void world.startPull('old', 2, { waitMs: 20_000 }).finally(() => (isEnded = true))
+    await world.wait(500)
+    await world.end(WIDE)
+    await world.wait(500)
+    expect(isEnded).toBe(true)
+  })
+
+  test.each<[string, (world: FilterWorld) => Promise<void>]>([
+    ['another consumer starts with it', (world) => world.heartbeat('newer', WIDE)],
+    ['a member changes to it', (world) => world.heartbeat('old', WIDE)],
+    ['its member restarts', (world) => world.unregister('new').then(() => world.heartbeat('new', WIDE))],
+    ['the leader changes', (world) => world.changeLeader()],
+    [
+      'it has been the only filter',
+      async (world) => {
+        await world.unregister('old')
+        await world.end('paid')
+      },
+    ],
+  ])('counts again after %s', async (_, event) => {
+    const world = await ended()
+    await event(world)
+    await world.heartbeat('narrow', 'paid')
+    expect(await world.pull('narrow', 2)).toEqual([[], 2])
+  })
+})
+
+test('the filter that a member has replaced ends for good when an operator asks', async () => {
+  const world = await rolling()
+  await world.heartbeat('new', 'paid')
+  await world.end(WIDE)
+  await world.changeLeader()
+  expect(await world.pull('old', 2, { expression: 'paid' })).toEqual([['paid3'], 4])
 })
 
 test('a pull consumer that announces * is judged by the filter of its pulls', async () => {

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { FILTER_LIFETIME_MS } from '../../../src/base/limits.ts'
 import { CLASSIC_SUBSCRIPTIONS_MAX } from '../../../src/broker/machine/classic/classic-group.ts'
+import { filterWarnings } from '../../../src/health/status/member/filter-waits.ts'
 import { filterOf, FilterWorld, memberOf } from '../support/filter-world.ts'
 
 const WORKER = { isSessionless: true }
@@ -116,6 +117,23 @@ describe('no message waits for', () => {
     await world.sim.finish(world.sim.broker.operations.contact('g', ['t'], 'b', false, [filterOf('b')]))
     await world.send('b', 'a')
     expect(await world.take('a', 'a')).toEqual(['a1'])
+  })
+
+  test('a hung consumer whose filter an operator has ended, although it goes on announcing that', async () => {
+    const world = await FilterWorld.start()
+    const announce = (): Promise<void> =>
+      world.sim.finish(world.sim.broker.operations.contact('g', ['t'], 'hung', false, [filterOf('b')]))
+    await world.take('hung', 'b')
+    await world.send('b', 'a')
+    expect(await world.take('a', 'a')).toEqual([])
+    expect(filterWarnings(world.sim.broker)[0]?.text).toContain('[b] (hung), which the message waits for')
+    await world.end('b')
+    await announce()
+    expect(await world.take('a', 'a')).toEqual(['a1'])
+    await world.changeLeader()
+    await announce()
+    await world.send('b', 'a')
+    expect(await world.take('a', 'a')).toEqual(['a3'])
   })
 
   test('a classic consumer that the group refuses', async () => {
