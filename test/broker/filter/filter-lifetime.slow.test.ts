@@ -1,7 +1,9 @@
 /** A filter has one lifetime in every protocol, which no passing absence of its consumer shortens. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { FILTER_LIFETIME_MS } from '../../../src/base/limits.ts'
 import { CLASSIC_SUBSCRIPTIONS_MAX } from '../../../src/broker/machine/classic/classic-group.ts'
+import { encodeCommand } from '../../../src/broker/machine/index.ts'
+import { LOSSY_FILTERS_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { filterWarnings } from '../../../src/health/status/member/filter-waits.ts'
 import { filterOf, FilterWorld, memberOf } from '../support/filter-world.ts'
 
@@ -37,11 +39,14 @@ test('the messages of a new classic consumer wait while it reconnects', async ()
 test('a classic group from level 17 loses no message while it changes its filter', async () => {
   const world = await FilterWorld.start({ oldLevel: 17 })
   await world.heartbeat('old', 'paid')
+  const { log, machine } = world.sim.broker
+  await world.sim.finish(log.propose(encodeCommand({ type: 'activate', level: LOSSY_FILTERS_LEVEL })))
+  expect(machine.group('g')?.policy).toMatchObject({ lossyFilters: true })
   await world.sim.upgrade()
   await world.heartbeat('new', 'paid || refunded')
   await world.send('paid', 'refunded')
   expect(await world.pull('old', 0, { expression: 'paid' })).toEqual([['paid0'], 1])
-  expect(world.sim.broker.machine.group('g')?.policy).not.toHaveProperty('lossyFilters')
+  expect(machine.group('g')?.policy).not.toHaveProperty('lossyFilters')
 })
 
 describe.each(['session', 'worker', 'classic'] as const)('the filter of a stopped %s consumer', (kind) => {
@@ -95,6 +100,58 @@ test('an operator cannot end a filter with which a receive waits', async () => {
   void world.poll('a', 'a', { pollUntilMono: world.sim.clock.mono() + 20_000 })
   await world.wait(500)
   await expect(world.end('a')).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+})
+
+test('only the leader ends a filter, or reports that it is not running', async () => {
+  const world = await FilterWorld.start()
+  vi.spyOn(world.sim.broker.log, 'leading', 'get').mockReturnValue(false)
+  await expect(world.end('a')).rejects.toMatchObject({ code: 'NOT_LEADER' })
+})
+
+test('a heartbeat starts the lifetime anew', async () => {
+  const world = await FilterWorld.start()
+  for (const _ of [1, 2]) {
+    await world.heartbeat('busy', 'a')
+    await world.wait(FILTER_LIFETIME_MS / 2 + MARGIN_MS)
+  }
+  await world.heartbeat('other', 'b')
+  await world.send('a', 'b')
+  expect(await world.pull('other', 0)).toEqual([[], 0])
+})
+
+test('a member that leads again inherits the filters of its earlier term', async () => {
+  const world = await FilterWorld.start()
+  for (const tag of ['a', 'b']) await world.take(tag, tag)
+  world.sim.broker.filters.stop()
+  world.sim.broker.filters.start()
+  await world.send('a', 'b')
+  expect([await world.take('b', 'b'), await world.take('a', 'a')]).toEqual([[], ['a0']])
+  await world.send('a')
+  expect(await world.take('a', 'a')).toEqual([])
+})
+
+test('a new leader does not judge the remaining filter by the lease that it no longer renews', async () => {
+  const world = await FilterWorld.start()
+  for (const tag of ['a', 'b']) await world.take(tag, tag)
+  await world.end('b')
+  await world.wait(FILTER_LIFETIME_MS - MARGIN_MS)
+  await world.take('a', 'a')
+  await world.changeLeader()
+  await world.take('c', 'c')
+  await world.wait(3 * MARGIN_MS)
+  await world.send('a', 'c')
+  expect(await world.take('c', 'c')).toEqual([])
+})
+
+test('a new leader keeps the filter of a push consumer that has yet to pull from a declared subscription', async () => {
+  const world = await FilterWorld.start()
+  const { names, machine } = world.sim.broker
+  await world.sim.finish(names.declare('g', machine.topic('t'), {}))
+  await world.heartbeat('old', 'a')
+  await world.changeLeader()
+  await world.heartbeat('new', 'b')
+  await world.send('a', 'b')
+  expect(await world.pull('new', 0)).toEqual([[], 0])
 })
 
 test('a new leader skips nothing for a filter that is too long to record, until its consumer returns', async () => {

@@ -113,3 +113,15 @@ test('a silent group stops no consumer', async () => {
   await send(b, 'm', 'new')
   expect(await receive(b, 'new')).toEqual(['m'])
 })
+
+test('the filter that a copied subscription records does not run once it has ended in its own group', async () => {
+  const { world, a, b, pass } = await start()
+  const [former, filter] = ['old', 'new'].map((tag) => parseFilter('tag', tag))
+  await a.consume('g', { filter: former })
+  await pass(ROUND_MS)
+  await world.finish(a.sim().broker.filters.end(a.view().group('g'), 't', filterId(former)))
+  expect(b.fields('g').filter).toEqual(former.text)
+  for (const tag of ['old', 'new'])
+    await world.finish(b.sim().broker.operations.send(message('t', tag, tag, b.sim().broker.storeTime())))
+  expect(await b.consume('g', { filter })).toEqual(['new'])
+})

@@ -4,6 +4,24 @@ import { TOPIC_SUBSCRIPTIONS_MAX } from '../../../src/base/limits.ts'
 import { setKeeping } from '../../../src/broker/subscription/declare-subscription.ts'
 import { RETENTION_MS, ROUND_MS, start } from './subscription-scene.ts'
 
+test('a leader that catches up knows the subscriptions of the other group before it resolves a consumer group', async () => {
+  const { world, a, b } = await start()
+  await a.declare('daily')
+  const { subscriptionSync, names } = b.sim().broker
+  subscriptionSync.catchUp()
+  expect(await world.finish(names.group('daily'))).toMatchObject({ name: 'daily' })
+  expect([b.subscribers(), subscriptionSync.isCatchingUp]).toEqual([['daily'], false])
+})
+
+test('a leader that is deposed while it catches up resolves no consumer group', async () => {
+  const { world, b } = await start()
+  await b.declare('daily')
+  const { subscriptionSync, names, log } = b.sim().broker
+  subscriptionSync.catchUp()
+  vi.spyOn(log, 'leading', 'get').mockReturnValue(false)
+  await expect(world.finish(names.group('daily'))).rejects.toMatchObject({ code: 'NOT_LEADER' })
+})
+
 test('a late answer does not make a leader forget that a group has gained a topic', async () => {
   const { world, a, b, pass } = await start({ holders: 'b' })
   await b.consume('daily')

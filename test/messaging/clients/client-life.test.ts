@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
 import { CLIENT_SEEN, CONTACT } from '../../../src/messaging/clients/client-life.ts'
 import { RELEASE } from '../../../src/messaging/consume/claim-reports.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
@@ -50,6 +51,16 @@ test('settings are a contact of the group with each of its topics', async () => 
   const at = world()
   await serveOperation(at.context, CONTACT, { group: 'billing', topics: ['orders', 'returns'] })
   expect(at.operations.contacts).toEqual([['billing', ['orders', 'returns'], CLIENT_ID]])
+})
+
+test('a contact leaves out a topic whose route is unavailable, but hides no other failure', async () => {
+  const contactWith = (failure: Error) => {
+    const cluster = { reads: () => undefined, groups: { routeOf: () => Promise.reject(failure) } }
+    const request = { group: 'billing', topics: ['orders'] }
+    return CONTACT.route({ cluster }, { request, client: {}, deadline: {}, encode: () => 'answered' })
+  }
+  expect(await contactWith(new BrokerError('NO_LEADER', 'silent'))).toBe('answered')
+  await expect(contactWith(new TypeError('defect'))).rejects.toThrow('defect')
 })
 
 test('claims that no client got are released', async () => {

@@ -33,10 +33,12 @@ test('a contact carries its filters, and is repeated without them if the leader 
   const contact = vi.spyOn(context.operations, 'contact')
   contact.mockRejectedValueOnce(new BrokerError('NOT_IMPLEMENTED', 'unknown operation'))
   const filters = [{ language: 'tag', expression: 'paid' }] as const
-  messaging.notify(FILTERED_CONTACT, MEMBER_CLIENT, { group: 'billing', topics: ['orders'], filters })
-  await settle()
-  expect(contact.mock.calls.map((call) => call[4]?.map((one) => one?.text))).toEqual([filters, []])
-  expect(operations.contacts).toHaveLength(1)
+  for (const _ of ['refused', 'known']) {
+    messaging.notify(FILTERED_CONTACT, MEMBER_CLIENT, { group: 'billing', topics: ['orders'], filters })
+    await settle()
+  }
+  expect(contact.mock.calls.map((call) => call[4]?.map((one) => one?.text))).toEqual([filters, [], filters])
+  expect(operations.contacts).toHaveLength(2)
 })
 
 test('a deposed leader refuses a forwarded call, and does not forward it again', async () => {

@@ -11,12 +11,12 @@ import { callContext, v2, world } from '../support/facade-world.ts'
 import { receiveBytes, receivedAt } from '../support/receive-world.ts'
 
 const OWN = { [OWN_CLIENT_HEADER]: '1' }
-const SUBSCRIPTION = {
-  group: { name: 'billing' },
-  subscriptions: [{ topic: { name: 'orders' }, expression: { type: 1, expression: '*' } }],
-}
 
-function scene() {
+function scene(expression = '*') {
+  const subscription = {
+    group: { name: 'billing' },
+    subscriptions: [{ topic: { name: 'orders' }, expression: { type: 1, expression } }],
+  }
   const { context, clock, operations } = world()
   const member = grpcMember({ context })
   const clients = localClients(member.proxy, 1, clock)
@@ -53,7 +53,7 @@ function scene() {
       const stream = {
         send: () => true,
         async *[Symbol.asyncIterator]() {
-          yield v2('TelemetryCommand').encode({ settings: { clientType: 3, subscription: SUBSCRIPTION } })
+          yield v2('TelemetryCommand').encode({ settings: { clientType: 3, subscription } })
           await whileOpen?.()
           during = list()
         },
@@ -80,6 +80,13 @@ test.each([
     expect(list()).toHaveLength(1)
   },
 )
+
+test("a consumer's settings bring its filter to the leader", async () => {
+  const { operations, announce } = scene('paid')
+  const contact = vi.spyOn(operations, 'contact')
+  await announce()
+  expect(contact.mock.lastCall?.[4]).toMatchObject([{ text: { language: 'tag', expression: 'paid' } }])
+})
 
 test('a consumer is listed once, for a short time after each receive or announcement', async () => {
   const { clock, receive, announce, list } = scene()
