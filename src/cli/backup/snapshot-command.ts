@@ -20,6 +20,7 @@ import { clusterIdOption } from '../options/cluster-id-option.ts'
 import { note, say } from '../output/terminal.ts'
 import { exportBackup, saveRunningMember, saveStoppedMember } from '../../ops/backup/save-backup.ts'
 import { blankSecretsText, restoreDirectory } from '../../ops/backup/restore-directory.ts'
+import { expiryWarning } from '../../ops/backup/expiry-warning.ts'
 import { memberSecurity } from '../../ops/clients/connections.ts'
 import { backupTerminal } from './backup-terminal.ts'
 
@@ -163,6 +164,8 @@ async function restore(
   const ids = listText(identity.members.map(String))
   for (const step of steps) note(`WARNING: ${step}`)
   if (usersWithoutSecret.length > 0) note(`WARNING: ${blankSecretsText(manifest.group, usersWithoutSecret)}`)
+  const expiry = expiryWarning(manifest, config.retention, "every member's configuration", Date.now())
+  if (expiry !== undefined) note(`WARNING: ${expiry}`)
   if (options.json === true) return
   if (identity.known === undefined && listText(manifest.members.map(String)) !== ids) {
     say(`The new group has the members ${ids}: the configuration of each must list exactly these.`)

@@ -1,6 +1,8 @@
 /** Decides what a restore does with each group and with the present data on each host. */
 import { z } from 'zod'
 import { parseBrokerConfig } from '../../config/config-file.ts'
+import type { BrokerConfig } from '../../config/config.ts'
+import { expiryWarning } from '../backup/expiry-warning.ts'
 import { allHostsOf, dataDirectoryOf, type HostSet, type Group } from '../deployment/host-set.ts'
 import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
 import { memberConfig } from '../deployment/host-files.ts'
@@ -49,10 +51,7 @@ export function planRestore(
   const { set, group, point, clusterId, rooms } = survey
   const oldData: GroupPlan['oldData'] = {}
   for (const [host, { freeBytes, usedBytes }] of rooms) {
-    const { log } = parseBrokerConfig(
-      memberConfig({ ...set, hosts: allHostsOf(set) }, group, host),
-      DEPLOYMENT_FILE,
-    )
+    const { log } = configOf(survey, host)
     if (log.segmentBytes !== point.segmentBytes) {
       const fact = `the backup of ${group.name} needs the setting log.segmentBytes: ${point.segmentBytes} in ${DEPLOYMENT_FILE}`
       reject(intent, { host: { is: 'unfit', fact } })
@@ -107,6 +106,17 @@ export function planText(
     ]),
     ...(Object.keys(oldData).length === 0 ? ['  No data is left to restore.'] : []),
   ].join('\n')
+}
+
+/** One warning at most, from the first host whose retention the backup exceeds. */
+export function expiryWarnings(target: Pick<Target, 'set' | 'group'>, point: Point, nowMs: number): string[] {
+  return target.set.hosts
+    .flatMap((host) => expiryWarning(point, configOf(target, host).retention, DEPLOYMENT_FILE, nowMs) ?? [])
+    .slice(0, 1)
+}
+
+function configOf({ set, group }: Pick<Target, 'set' | 'group'>, host: string): BrokerConfig {
+  return parseBrokerConfig(memberConfig({ ...set, hosts: allHostsOf(set) }, group, host), DEPLOYMENT_FILE)
 }
 
 function pathOf(set: HostSet, group: string, { name }: Copy): string {

@@ -38,7 +38,7 @@ import { planJobs } from './restore-jobs.ts'
 import { type Journal, removeDirectoryJournal, unfinishedRestore } from './restore-journal.ts'
 import { restoreMarks } from './restore-marks.ts'
 import { type Job, pendingHosts, restoreMembers, type RestorePorts } from './restore-members.ts'
-import { planText, type Target } from './restore-plan.ts'
+import { expiryWarnings, planText, type Target } from './restore-plan.ts'
 import { optionFlags, optionsText, type RestoreRequest, targetsOf } from './restore-request.ts'
 import type { Advice } from '../../health/advice/next-step.ts'
 import { disable, provided } from '../../health/advice/options.ts'
@@ -155,6 +155,8 @@ async function runRestore(
   run.report(`Plan for ${clusterText(withObservedIds(run, jobs))}, revision ${claim.proposed.revision}:`)
   for (const { before } of installations) if (before.files.length > 0) run.report(stepText(before))
   for (const { set, plan } of jobs) run.report(planText(set, plan))
+  for (const job of jobs)
+    for (const text of expiryWarnings(job, job.plan, clock.wall())) operator.note(`warning: ${text}`)
   const marks = restoreMarks(jobs, installations, claim.facts)
   reportMarks(operator, marks)
   for (const { fact, advice } of warnings) operator.note(`warning: ${fact}\n${adviceText(advice)}`, advice)

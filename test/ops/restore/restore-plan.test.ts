@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { parseBrokerConfig } from '../../../src/config/config-file.ts'
 import { memberConfig } from '../../../src/ops/deployment/host-files.ts'
-import { planRestore, planText } from '../../../src/ops/restore/restore-plan.ts'
+import { expiryWarnings, planRestore, planText } from '../../../src/ops/restore/restore-plan.ts'
 import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
 import { intentOf } from '../../../src/ops/situation/admit.ts'
 
@@ -63,5 +63,19 @@ test('the groups of another host set need no room on this one', () => {
   expect(surveys.map((one) => planRestore(INTENT, one, surveys, false).oldData)).toEqual([
     { a: 'none' },
     { b: 'none' },
+  ])
+})
+
+test('a backup that is older than the retention of the deployment gets a warning with the key to raise', () => {
+  const warnings = (retention: string, hours: number): string[] => {
+    const [own] = parseDeployment(FILE.replace('settings: {', `settings: { ${retention}`), 'file').sets
+    return expiryWarnings({ set: own, group: own.groups[0] }, plans(30, 10)[0], hours * 3_600_000)
+  }
+  expect([warnings('', 71), warnings('retention: { hours: 100 },', 99)]).toEqual([[], []])
+  expect(warnings('', 73)).toEqual([
+    expect.stringMatching(/of g0 .* exceeds retention.hours, .* no reader is owed .* in deployment.yaml/),
+  ])
+  expect(warnings('retention: { hoursMax: 24 },', 25)).toEqual([
+    expect.stringMatching(/exceeds retention.hoursMax, .* consumed or not/),
   ])
 })
