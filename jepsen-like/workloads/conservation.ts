@@ -74,7 +74,7 @@ class ConservationRun implements RunningWorkload {
   readonly #workers: Workers
   readonly #pressure: LogPressure
   readonly #accounts: Accounts
-  /** Beyond its move budget retention may drop held messages, so they are then owed only until they expire. */
+  /** Absent holders yield beyond their part of the size limit, so held messages are then owed only until they expire. */
   readonly #isOverBudget: boolean
   /** Commits the transactions that stay open during the run. */
   readonly #commits: (() => Promise<void>)[] = []

@@ -8,6 +8,7 @@ import type { MemberFacts } from '../health/status/member/describe-member.ts'
 import { sizeLimitWarnings } from '../health/status/member/directory-size.ts'
 import { idleBacklogWarnings } from '../health/status/member/idle-backlogs.ts'
 import { memberMetrics } from '../health/status/member/member-metrics.ts'
+import { overdueWarnings } from '../health/status/member/overdue-holders.ts'
 import { peerPortBypassNotes } from '../health/status/member/peer-notes.ts'
 import { quotaMetrics, quotaWarnings } from '../core/quotas/quota-reports.ts'
 import { unreadyReason } from '../routing/readiness.ts'
@@ -66,6 +67,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
             ...problemsWith('backup', backupWarnings(broker, parts.clock.wall())),
             ...problemsWith('write-permission', writePermissionWarnings(broker.machine)),
             ...idleBacklogWarnings(broker),
+            ...overdueWarnings(broker),
             ...filterWarnings(broker),
           ]
         : []),

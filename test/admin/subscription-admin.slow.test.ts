@@ -152,7 +152,7 @@ test('a JMS subscription shows its selector and its idle consumer, and only the 
   vi.spyOn(world.sim.broker, 'storeTime').mockReturnValue(world.sim.broker.now() + 600_000)
   const { subscriptions } = await call('ListSubscriptions', { group: '', topic: '' })
   expect(subscriptions).toMatchObject([
-    { filterType: 'selector', filter: "color = 'red'", inUse: true, kept: true },
+    { filterType: 'selector', filter: "color = 'red'", inUse: true, kept: false },
   ])
   await expect(call('DeleteSubscription', subscriptions[0])).rejects.toThrow('amqp subscription')
 })

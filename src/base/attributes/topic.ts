@@ -138,7 +138,7 @@ export const TOPIC_RULES = {
     tag: 5,
     default: false,
     flag: '--keep-unconsumed',
-    help: { update: 'keep each message until the consumer groups of the topic have consumed it' },
+    help: { update: 'keep each message until it is consumed, even for an absent reader on a full disk' },
     sentence: () => 'Messages are kept until they are consumed.',
     label: { en: 'Keep until consumed', zh: '保留至消费完成' },
   },

@@ -55,7 +55,9 @@ export const PROBLEMS = {
   defect: 'A request hit an internal error',
   quota: 'A quota needs attention',
   'subscription-unused':
-    'The unused subscription of `consumerGroup` to `topic` holds much of the limit on kept data',
+    'The subscription of `consumerGroup` to `topic` has a large backlog, and is unused or makes no progress',
+  'overdue-space':
+    'Space will soon be short, and then holders of overdue messages lose them, or the sends of their topics are refused',
   'first-reader-awaited':
     'Messages of `topic` that wait for a first reader hold much of the limit on kept data',
   'count-limit': 'A limit on a count is nearly reached',

@@ -79,6 +79,7 @@ export type { GroupSettings } from '../settings/group-settings.ts'
 export { SettingsOperations, unconfirmed } from '../settings/settings-operations.ts'
 export { awaitingFirstReader, backlogAfterDeletion, failuresKeptBy } from '../subscription/backlog-owners.ts'
 export { type Declaration, declareSubscription, setKeeping } from '../subscription/declare-subscription.ts'
+export { isBroadcasting } from '../subscription/record-comparison.ts'
 export {
   requireNoJmsGroup,
   requireSubscription,

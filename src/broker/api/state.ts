@@ -40,6 +40,7 @@ export { DigestSum, digestText } from '../machine/rows/digest.ts'
 export { MachineDigester, withDigest } from '../machine/rows/machine-audit.ts'
 export { peekMeta } from '../machine/rows/meta.ts'
 export { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../machine/rows/tables.ts'
+export { NEVER } from '../machine/subscription/progress.ts'
 export type {
   ClaimDetail,
   GroupView,

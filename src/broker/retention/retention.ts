@@ -27,6 +27,7 @@ import { LeaderJob } from '../leader-job.ts'
 import type { GroupId, QueueNumber, TopicId, Trim } from '../machine/commands.ts'
 import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { MachineView } from '../machine/machine-view.ts'
+import type { TransactionView } from '../machine/view.ts'
 import { positionByTime } from '../query/position-by-time.ts'
 import { LogLimit, type LogLimitOptions } from './space/log-limit.ts'
 import { PageMerger } from './floor/page-merger.ts'
@@ -34,7 +35,7 @@ import { type FloorMark, QueueTrimmer } from './floor/queue-trimmer.ts'
 import { SegmentCloser } from './segment-closer.ts'
 import { TopicPurge } from './topic-purge.ts'
 import { OverdueMessages } from './overdue/overdue-messages.ts'
-import { endedTransactions, rollBackEnded } from './overdue/parked-transactions.ts'
+import { endedTransactions, overdueTransactions, rollBackEnded } from './overdue/parked-transactions.ts'
 import { planRise, type RisePlan, SPARED_SEGMENT_SHARE } from './overdue/rise-plan.ts'
 import { type PinMover, pinMovers } from './floor/pin-movers.ts'
 import { releaseConsumed } from './keeping/releaser.ts'
@@ -90,6 +91,8 @@ export class Retention extends LeaderJob {
   readonly overdue: OverdueMessages
   readonly keptBytes: KeptBytes
   readonly limit: LogLimit
+  /** The parked transactions that this member has rolled back since its start. */
+  rolledBackTransactions = 0
   readonly #options: RetentionOptions
   readonly #raiser: FloorRaiser
   readonly #trimmer: QueueTrimmer
@@ -138,6 +141,10 @@ export class Retention extends LeaderJob {
     })
     this.#closer = new SegmentCloser(options)
     this.compaction = new Compaction({ ...options, raiser: this.#raiser })
+  }
+
+  get overdueTransactions(): TransactionView[] {
+    return overdueTransactions(this.#options)
   }
 
   /** Deletes what has expired, on the leader. It also runs periodically. */
@@ -232,7 +239,7 @@ export class Retention extends LeaderJob {
   async #round(): Promise<void> {
     const { view, now } = this.#options
     const since = this.#since
-    await this.#steps.run(() => rollBackEnded(this.#options))
+    await this.#steps.run(() => rollBackEnded(this.#options, () => this.rolledBackTransactions++))
     try {
       for (let rise = 0; rise < RISES_MAX; rise++) {
         const oldestEntry = view.lowestPinned('ledgers')

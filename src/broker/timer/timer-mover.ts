@@ -1,5 +1,5 @@
 /**
- * Re-appends all pending delayed messages from below a rising floor. They need no move budget, because they were
+ * Re-appends all pending delayed messages from below a rising floor. They never yield, because they were
  * admitted when they were sent. Timers of deleted topics are removed instead.
  */
 import type { LogPosition } from '../../base/brand.ts'

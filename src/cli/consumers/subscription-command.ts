@@ -33,8 +33,8 @@ const EXAMPLES = `Examples:
   npm run cli -- subscription delete audit orders --dry-run       show what a deletion would release
 `
 
-const KEEP_HELP = 'keep the backlog if the topic keeps unconsumed messages'
-const NO_KEEP_HELP = 'let retention delete the backlog'
+const KEEP_HELP = 'let the backlog outlast the retention time'
+const NO_KEEP_HELP = 'let retention delete the backlog by age'
 
 interface CreateOptions extends CommonOptions {
   readonly keepUnconsumed?: boolean
@@ -174,8 +174,9 @@ async function update(group: string, topic: string, options: UpdateOptions): Pro
   const preview = skipsPreview ? undefined : await showPreview(group, topic, options, keepNothingText)
   if (!keepUnconsumed && options.yes !== true) {
     const backlog = `the backlog of ${group} in ${topic}`
-    if (!(await confirmChange(`lets retention delete ${backlog}`, `Stop keeping ${backlog}?`))) return
-    if (preview?.released === 0 && preview.subscription?.kept === true)
+    const question = `Stop keeping ${backlog}${overdueClause(preview)}?`
+    if (!(await confirmChange(`lets retention delete ${backlog}`, question))) return
+    if (preview?.released === 0 && preview.subscription?.keepsNothing !== true)
       requireNothingReleased(await previewOf(group, topic, options), 'change', 'changed')
   }
   const result = await withAdmin(options, (client) =>
@@ -189,7 +190,7 @@ async function remove(group: string, topic: string, options: DeleteOptions): Pro
     return print(options, { deleted: false, ...(await descriptionOf(group, topic, options)) }, deletionText)
   const preview = await showPreview(group, topic, options, deletionText)
   if (options.yes !== true) {
-    if (!(await confirmDeletion(`the subscription of ${group} to ${topic}`))) return
+    if (!(await confirmDeletion(`the subscription of ${group} to ${topic}${overdueClause(preview)}`))) return
     if (preview?.released === 0)
       requireNothingReleased(await previewOf(group, topic, options), 'deletion', 'deleted')
   }
@@ -217,6 +218,10 @@ async function showPreview(
   for (const { brokerGroup, error } of preview?.coverage?.missing ?? [])
     note(`warning: these counts lack broker group ${brokerGroup} (${error})`)
   return preview
+}
+
+function overdueClause(preview: SubscriptionDescription | undefined): string {
+  return preview?.overdue === undefined ? '' : `, with its ${countText(preview.overdue, 'overdue message')}`
 }
 
 /** Messages can arrive while the question waits. A count that was already above 0 may grow, or a busy topic could never be left. */

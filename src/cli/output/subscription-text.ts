@@ -77,7 +77,7 @@ export function deletionText(description: SubscriptionDescription): string {
 export function keepNothingText(description: SubscriptionDescription): string {
   const { subscription } = description
   if (subscription === null) return ''
-  if (!subscription.kept)
+  if (subscription.keepsNothing === true || subscription.dormant)
     return `Topic ${subscription.topic} keeps nothing for consumer group ${subscription.group} now, so the change releases nothing.`
   return [
     ...releaseLines(subscription, description, 'Setting its subscription to keep nothing:'),
@@ -97,7 +97,7 @@ export function updateText(description: SubscriptionDescription): string {
 
 function releaseLines(
   { group, topic, backlog, keepsNothing }: SubscriptionSummary,
-  { released, keptForOthers, keptForNext, releasedFailures }: SubscriptionDescription,
+  { released, keptForOthers, keptForNext, releasedFailures, overdue = 0 }: SubscriptionDescription,
   heading: string,
 ): string[] {
   return [
@@ -108,6 +108,11 @@ function releaseLines(
           keepsNothing === true
             ? '  releases nothing, because the subscription keeps nothing'
             : `  releases ${released}, which retention may then delete`,
+        ]
+      : []),
+    ...(overdue > 0
+      ? [
+          `  ${overdue} of them are overdue: retention deletes those within minutes, unless another reader is owed them`,
         ]
       : []),
     ...(keptForOthers > 0 ? [`  keeps ${keptForOthers} for other subscriptions or forwards`] : []),
@@ -141,12 +146,12 @@ function keepingText({
   releasedEarlier,
 }: SubscriptionSummary): string {
   if (keepsNothing === true)
-    return `The subscription is set to keep nothing, so retention can delete its backlog. To undo that: ${cliCommand()} subscription update ${shellWord(group)} ${shellWord(topic)} --keep-unconsumed`
+    return `The subscription is set to keep nothing, so retention deletes its backlog by age. To undo that: ${cliCommand()} subscription update ${shellWord(group)} ${shellWord(topic)} --keep-unconsumed`
   if (dormant) return 'The topic does not exist. The subscription resumes when the topic is created.'
   if (releasedEarlier > 0)
-    return `The topic keeps unconsumed messages, but ${releasedEarlier} of them were released earlier, so retention can delete those first.`
+    return `The topic keeps unconsumed messages, but ${releasedEarlier} of them were released earlier, so those stay only while there is room.`
   if (kept) return 'The topic keeps the backlog until the group has consumed it.'
-  return `The topic does not keep unconsumed messages, so retention can delete them first. To keep them: ${cliCommand()} topic update ${shellWord(topic)} --keep-unconsumed`
+  return `The backlog stays until the group has consumed it, unless the group is absent when space is short, or a hard limit ends it. To keep it in any case: ${cliCommand()} topic update ${shellWord(topic)} --keep-unconsumed`
 }
 
 function useText({ inUse, usedMs }: SubscriptionSummary): string {

@@ -83,7 +83,7 @@ function usageLine(usage: TopicUsage | undefined): string {
   const rates = `${rateText(usage.messagesPerSecond)} messages/s, ${bytesText(usage.bytesPerSecond)}/s`
   const kept =
     usage.keptBytes > 0
-      ? `\nKept, with dead letters: ${bytesText(usage.keptBytes)}. While that stays, retention rewrites about ${bytesText(usage.rewrittenBytesPerDay)} a day.`
+      ? `\nKept, with dead letters and overdue messages: ${bytesText(usage.keptBytes)}. While that stays, retention rewrites up to ${bytesText(usage.rewrittenBytesPerDay)} a day.`
       : ''
   return `\nStored: ${bytesText(usage.storedBytes)}. Sent in the last minute: ${rates}.${kept}`
 }

@@ -118,10 +118,11 @@ function detailLines(
   const state = states.find(({ id }) => id === leaderId) ?? states[0]
   if (state === undefined) return []
   const shows = (subject: Subject): boolean => !isBrief || troubled.has(subject)
+  const rolledBack = states.reduce((sum, { retention }) => sum + (retention?.rolledBackTransactions ?? 0), 0)
   const held = countText(state.dedupeIds, 'message')
   return [
     ...(isBrief ? [] : [`Deduplication window: ${durationText(state.dedupeWindowMs)} (${held}).`]),
-    ...retentionLines(state.retention),
+    ...retentionLines(state.retention, rolledBack),
     ...(shows('backup') ? backupLines(state) : []),
     ...(shows('disk') ? [...directoryLines(members), ...forecastLines(members)] : []),
     ...setAsideLines(members),

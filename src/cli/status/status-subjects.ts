@@ -3,7 +3,7 @@ import type { GroupVerdict } from '../../health/status/status-facts.ts'
 
 /** Each pattern matches the codes of findings, and those of the problems that members report. */
 const SUBJECTS = [
-  ['disk', /disk|^kept-quota-exceeded$/],
+  ['disk', /disk|^(kept-quota-exceeded|overdue-space)$/],
   ['scrub', /^(log-damaged|messages-unreadable)$/],
   ['digest', /^digests-differ$|diverged$/],
   ['version', /^upgrade-pending$/],

@@ -145,7 +145,7 @@ export async function previewGroupDeletion(name: string, options: CommonOptions)
     ...listed(`its subscriptions and positions in ${countText(topics.length, 'topic')}`, topics),
     ...(isJmsGroup(name) ? ['  the JMS queue position or subscription that it stands for'] : []),
     ...(deadLetters > 0
-      ? [`The group no longer keeps its ${countText(deadLetters, 'dead letter')} from retention.`]
+      ? [`Retention can then delete its ${countText(deadLetters, 'dead letter')} when space is short.`]
       : []),
   ]
   return { lines, unconsumed, losesData: unconsumed > 0 }

@@ -54,7 +54,7 @@ export interface SubscriptionOptions extends CallOptions {
 }
 
 export interface SubscriptionUpdate extends CallOptions {
-  /** With false, retention can delete the backlog even if the topic keeps unconsumed messages. */
+  /** With false, retention deletes the backlog by age, even if the topic keeps unconsumed messages. */
   readonly keepUnconsumed: boolean
 }
 

@@ -146,6 +146,7 @@ export async function deleteSubscription(
 }
 
 function mergeDescriptions(parts: readonly Part<SubscriptionDescription>[]): SubscriptionDescription {
+  const overdue = sumOf(parts, (value) => value.overdue ?? 0)
   return {
     subscription: mergeOne(parts),
     released: sumOf(parts, (value) => value.released),
@@ -153,6 +154,7 @@ function mergeDescriptions(parts: readonly Part<SubscriptionDescription>[]): Sub
     keptForNext: sumOf(parts, (value) => value.keptForNext),
     releasedFailures: sumOf(parts, (value) => value.releasedFailures),
     ...(parts.some(({ value }) => value.noOtherKeeper === true) && { noOtherKeeper: true }),
+    ...(overdue > 0 && { overdue }),
   }
 }
 

@@ -43,6 +43,7 @@ export function statusFor(status: MemberStatus, caller: Principal | undefined): 
   return visibleStatus(status, {
     seesTopic: (name) => caller?.may(onTopic(name, 'List', 'Get')) === true,
     seesEveryTopic: caller?.may(onEvery('Topic', 'List', 'Get')) === true,
+    seesClients: caller?.may(onCluster('List', 'Get')) === true,
     seesGroup: (name) => caller?.may(onGroup(name, 'List', 'Get')) === true,
   })
 }

@@ -163,8 +163,7 @@ function* throttles({ group, limits, paused, sentPerSecond }: GroupFacts): Gener
     },
     raise,
   )
-  const expiring = reached.filter(({ retentionMs }) => retentionMs > 0)
-  const late = expiring.find((one) => drainMsOf(one) > one.retentionMs)
+  const late = reached.find((one) => one.retentionMs > 0 && drainMsOf(one) > one.retentionMs)
   if (late !== undefined)
     yield finding(
       'throttled',
@@ -174,12 +173,12 @@ function* throttles({ group, limits, paused, sentPerSecond }: GroupFacts): Gener
       },
       raise,
     )
-  else if (expiring.length > 0 && sentPerSecond > rate)
+  else if (sentPerSecond > rate)
     yield finding(
       'throttled',
       {
-        en: `Its topics received ${sentPerSecond.toFixed(1)} messages per second in the last minute. If that continues and no filter skips them, the backlog grows until retention deletes messages.`,
-        zh: `最近一分钟主题每秒收到 ${sentPerSecond.toFixed(1)} 条消息。若持续如此且消息未被过滤，积压会不断增长，直到消息因保留期到期而被删除。`,
+        en: `Its topics received ${sentPerSecond.toFixed(1)} messages per second in the last minute. If that continues and no filter skips them, the backlog grows until sends are refused, or a hard limit deletes messages.`,
+        zh: `最近一分钟主题每秒收到 ${sentPerSecond.toFixed(1)} 条消息。若持续如此且消息未被过滤，积压会不断增长，直到发送被拒绝，或消息达到硬性时限而被删除。`,
       },
       raise,
     )

@@ -15,7 +15,7 @@ import {
 } from '../../broker/api/catalog.ts'
 import { reconsumeTimesOf } from '../../broker/api/classic.ts'
 import { isLimited, queueBacklog, releaseRefusal, topicsReadBy } from '../../broker/api/delivery.ts'
-import { type Broker, readBarrier } from '../../broker/api/lifecycle.ts'
+import { type Broker, hardLimitMs, readBarrier } from '../../broker/api/lifecycle.ts'
 import type { ClaimDetail, GroupView, QueueNumber, TopicView } from '../../broker/api/state.ts'
 import type {
   DeliveryLimit,
@@ -84,9 +84,11 @@ function limitOf(
   const { deliveryRateMax = 0, inFlightMax = 0 } = group.policy
   const retentionsMs = queues.flatMap((queue) => {
     const topic = machine.topic(queue.topic)
-    return topic === undefined || topic.keepUnconsumed
-      ? []
-      : topic.retentionMs || settings.retention.hours * HOUR_MS
+    if (topic === undefined) return []
+    if (group.subscriptions.byTopicId.get(topic.id)?.fields.keep.keeps === false)
+      return topic.retentionMs || settings.retention.hours * HOUR_MS
+    const limitMs = topic.keepUnconsumed ? Infinity : hardLimitMs(topic, settings.retention)
+    return limitMs === Infinity ? [] : limitMs
   })
   const { count } = machine.heldByGroup(group.id, broker.now())
   return {

@@ -190,7 +190,7 @@ export const GROUP_DECLARATIONS = {
   }),
   'kept-quota-exceeded': declared({
     meaning:
-      'The [limit on kept data](../operating/retention.md#the-size-limit) refuses the sends of one owner. `overrunBytes` is 0 if the owner has only used up its share. A name is absent if the reader may not list it. Commands that wait for health ignore this finding.',
+      'The [limit on kept data](../operating/retention.md#the-size-limit) refuses the sends of one owner. `overrunBytes` is 0 if the owner has only used up its share. With `overdueBytes`, the cause is the [overdue messages](../operating/retention.md#overdue-messages) of slow readers, and an `overrunBytes` of 0 means that a disk is short of space. A name is absent if the reader may not list it. Commands that wait for health ignore this finding.',
     fields: {
       owner: oneOf('topic', 'ledgers', 'mqtt'),
       topic: optional(TEXT),
@@ -198,18 +198,25 @@ export const GROUP_DECLARATIONS = {
       keptBytes: NUMBER,
       overrunBytes: NUMBER,
       quotaBytes: NUMBER,
+      overdueBytes: optional(NUMBER),
     },
-    text: ({ owner, topic, slowestGroup, keptBytes, overrunBytes, quotaBytes }) => {
+    text: ({ owner, topic, slowestGroup, keptBytes, overrunBytes, quotaBytes, overdueBytes }) => {
+      const sends = `sends to ${topic === undefined ? 'a topic that you may not list' : `topic "${topic}"`} are refused`
       const refused = {
-        topic: `sends to ${topic === undefined ? 'a topic that you may not list' : `topic "${topic}"`} are refused: it keeps`,
+        topic: `${sends}: it keeps`,
         ledgers: 'appends to ledgers are refused: they keep',
         mqtt: 'MQTT wills and retained messages are refused: they keep',
       }[owner]
       const excess = overrunBytes > 0 ? 'which does not fit' : 'its whole share of'
       const cause = slowestGroup === undefined ? '' : `; consumer group "${slowestGroup}" is furthest behind`
-      return `${refused} ${bytesText(keptBytes)}, ${excess} the quota of ${bytesText(quotaBytes)} for kept data${cause}`
+      const quota = `the quota of ${bytesText(quotaBytes)} for kept data`
+      if (overdueBytes === undefined) return `${refused} ${bytesText(keptBytes)}, ${excess} ${quota}${cause}`
+      const limit = overrunBytes > 0 ? `which do not fit ${quota}` : 'and a disk is short of space'
+      return `${sends}: slow readers are still owed ${bytesText(overdueBytes)} of overdue messages, ${limit}${cause}`
     },
-    advice: ({ owner, topic = 'TOPIC', slowestGroup }, { cli }) => {
+    advice: ({ owner, topic = 'TOPIC', slowestGroup, overrunBytes, overdueBytes }, { cli }) => {
+      if (overdueBytes !== undefined)
+        return `let the holders of the overdue messages catch up, release their messages, or ${overrunBytes > 0 ? 'raise retention.bytes' : 'add disk space'} (docs/operating/retention.md#overdue-messages)`
       const consume =
         slowestGroup === undefined
           ? `consume any messages that wait for a first reader (${cli} topic describe ${topic}), `

@@ -35,7 +35,7 @@ export function brokerFamilies(broker: Broker): Family[] {
     gauge('rocketmq_dledger_topic_stored_bytes', 'Log bytes of the messages of a topic.', onLeader(stored)),
     gauge(
       'rocketmq_dledger_topic_kept_bytes',
-      'Log bytes that a topic keeps whatever the retention of the log.',
+      'Log bytes that a topic keeps whatever the retention of the log, with the overdue messages of progressing readers.',
       onLeader(broker.retention.keptBytes.byTopic),
     ),
     gauge('rocketmq_half_messages', 'Open transactions.', onLeader(machine.transactionsByTopic)),

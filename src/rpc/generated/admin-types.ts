@@ -405,6 +405,39 @@ export interface RetentionStatus {
   readonly mqttLostAtMs: number
   /** Only from the leader: the owners whose sends the quota for kept data refuses. The largest 100, in descending order. */
   readonly quotaRefusals: readonly QuotaRefusal[]
+  /** Only from the leader, and only while messages are overdue. */
+  readonly overdue?: OverdueStatus
+  /** The parked transactions that retention has rolled back while this member led, since its start. Absent without any. */
+  readonly rolledBackTransactions?: number
+}
+
+/** Messages that are past their retention, and stay because a holder is still owed them. */
+export interface OverdueStatus {
+  /** A message that several holders are owed counts once. */
+  readonly bytes: number
+  readonly holderCount: number
+  /** The largest five, in descending order. */
+  readonly holders: readonly OverdueHolder[]
+}
+
+export interface OverdueHolder {
+  /** subscription, deadLetters, forward, mqttSession, mqttShare, mqttRelay, temporaryQueue, or transactions for parked ones. */
+  readonly kind: string
+  /**
+   * The consumer group, the target of a forward, the MQTT client id or share, or the address of a temporary queue. A name is
+   * absent if there is none, or if the caller may not list it.
+   */
+  readonly name?: string
+  readonly topic?: string
+  /** The id in `dledger.v1.Amqp`, if the consumer group stands for a JMS subscription. */
+  readonly jmsSubscriptionId?: number
+  readonly messages: number
+  /** An estimate. */
+  readonly bytes: number
+  /** The holder yields when space is short. Otherwise it is progressing, and the sends of its topic are refused then. */
+  readonly isAbsent: boolean
+  /** The time since it last finished a message, without outages. Absent if it never has. */
+  readonly idleMs?: number
 }
 
 export interface QuotaRefusal {
@@ -418,6 +451,8 @@ export interface QuotaRefusal {
   /** The part that is kept beyond what the quota has admitted; 0 if the owner has only used up its share. */
   readonly overrunBytes: number
   readonly quotaBytes: number
+  /** Present if the overdue messages of progressing holders cause the refusal. Without an overrun, a disk is short of space. */
+  readonly overdueBytes?: number
 }
 
 /** Messages that retention removed before they were consumed. */
@@ -596,9 +631,12 @@ export interface TopicUsage {
   /** Sent or forwarded to it, on average over the last minute. */
   readonly messagesPerSecond: number
   readonly bytesPerSecond: number
-  /** What the retention of the log must not delete, with the dead letters and retries of the groups that it waits for. */
+  /**
+   * What the retention of the log must not delete, with the dead letters and retries of the groups that it waits for, and the
+   * overdue messages of progressing holders.
+   */
   readonly keptBytes: number
-  /** An estimate of the copies that each member writes if those messages stay. */
+  /** An upper estimate of the copies that each member writes if those messages stay. */
   readonly rewrittenBytesPerDay: number
 }
 
@@ -763,7 +801,7 @@ export interface SubscriptionSummary {
   /** The unconsumed messages, including those in flight and those that the filter will skip. */
   readonly backlog: number
   readonly inFlight: number
-  /** Retention keeps the backlog for this subscription. */
+  /** The topic keeps the backlog for this subscription, even when space is short. */
   readonly kept: boolean
   /** The topic does not exist. The subscription resumes when a topic of that name is created. */
   readonly dormant: boolean
@@ -816,6 +854,11 @@ export interface SubscriptionDescription {
    * first reader; otherwise absent.
    */
   readonly noOtherKeeper?: boolean
+  /**
+   * The part of the backlog that is already past its retention, and is soon deleted unless another reader is owed it. Absent
+   * without any.
+   */
+  readonly overdue?: number
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
 }
@@ -823,7 +866,7 @@ export interface SubscriptionDescription {
 export interface UpdateSubscriptionRequest {
   readonly group: string
   readonly topic: string
-  /** Required. With false, the group still reads the topic, but retention can delete its backlog. */
+  /** Required. With false, the group still reads the topic, but retention deletes its backlog by age, as if it were consumed. */
   readonly keepUnconsumed?: boolean
 }
 
@@ -1095,7 +1138,7 @@ export interface DeliveryLimit {
   readonly isInFlightReached: boolean
   /** The lag in this broker group. */
   readonly lag: number
-  /** The shortest retention of the topics with a lag. 0 if all of them keep unconsumed messages. */
+  /** The lowest age at which the group loses an unconsumed message in the topics with a lag. 0 if age ends none. */
   readonly retentionMs: number
 }
 

@@ -222,3 +222,15 @@ test('only a topic in the place of the group is reported as swapped arguments', 
       message: expect.not.stringContaining('The group comes first'),
     })
 })
+
+test('the preview and the question say that overdue messages are released', async () => {
+  await run('subscription create g fill')
+  await world.sim.send('fill', ['old', 'older'])
+  world.sim.clock.advance(73 * 3_600_000)
+  await world.retain()
+  const confirm = vi.spyOn(confirmation, 'confirmChange').mockResolvedValue(false)
+  const released = /releases 2, .*\n.*2 of them are overdue/
+  expect(await run('subscription update g fill --no-keep-unconsumed')).toMatch(released)
+  expect(confirm.mock.calls[0]?.[1]).toContain('2 overdue messages')
+  expect(await run('subscription delete g fill --dry-run')).toMatch(released)
+})

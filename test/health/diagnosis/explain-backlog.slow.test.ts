@@ -1,6 +1,7 @@
 /** The diagnosis of a simulated broker's groups, and the remedies that it names. */
 import type { Command } from 'commander'
 import { afterEach, expect, test, vi } from 'vitest'
+import { setKeeping } from '../../../src/broker/api/catalog.ts'
 import { diagnoseMqtt } from '../../../src/health/diagnosis/diagnose-mqtt.ts'
 import { type DiagnosisCalls, explainBacklog } from '../../../src/health/diagnosis/explain-backlog.ts'
 import type { Finding } from '../../../src/health/diagnosis/finding.ts'
@@ -364,4 +365,15 @@ test('a delivery limit is the cause once it is reached, with a warning if retent
   expect((await texts())[1]).toMatch(/retention deletes messages before .* 15 s/)
   await update({ deliveryRateMax: 0, inFlightMax: 1 })
   expect(await texts()).toEqual([expect.stringMatching(/^throttled: .* limit of 1 message in flight/)])
+})
+
+test('a slow rate predicts a loss by age only for a subscription that keeps nothing', async () => {
+  await start(false, 20)
+  await sim.finish(sim.admin.updateGroup({ ...GROUP, deliveryRateMax: 1 }))
+  await receive(60_000)
+  vi.spyOn(sim.broker.settings.retention, 'hours', 'get').mockReturnValue(15 / 3_600)
+  const texts = async () => (await why(client())).findings.map(({ text }) => text.en).join()
+  expect(await texts()).not.toContain('retention deletes')
+  await sim.finish(setKeeping(sim.broker, GROUP.name, 't', false))
+  expect(await texts()).toContain('retention deletes messages before')
 })

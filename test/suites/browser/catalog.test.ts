@@ -178,7 +178,7 @@ test("a user creates a subscription on a topic's page, and changes and deletes i
   await field(page, 'Consumer group').fill('archive')
   await field(page, 'Start').selectOption('earliest')
   await submit(page, 'Create')
-  await page.getByText('The topic does not keep unconsumed messages').waitFor()
+  await page.getByText('The backlog stays unless the group is absent').waitFor()
   await page.getByRole('row', { name: /^archive 0 .* Earliest Never/ }).waitFor()
   await screenshot(page, 'topic-subscriptions')
   expect(await accessibilityViolations(page)).toEqual([])

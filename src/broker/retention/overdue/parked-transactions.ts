@@ -15,13 +15,18 @@ export interface ParkedOptions extends Pick<BrokerContext, 'view' | 'now'> {
   readonly diskBytes: () => number
 }
 
+/** The transactions that have been parked for longer than the retention time. */
+export function overdueTransactions({ view, config, now }: ParkedOptions): TransactionView[] {
+  if (view.transactionCounts.parked === 0) return []
+  const since = now() - config.hours * HOUR_MS
+  return [...view.transactions()].filter(({ parked, dueAt }) => parked && dueAt < since)
+}
+
 /** The transactions to roll back. Those that yield are the oldest. */
 export function endedTransactions(options: ParkedOptions): TransactionView[] {
   const { view, config, diskBytes } = options
   const now = options.now()
-  const overdue = [...view.transactions()]
-    .filter(({ parked, dueAt }) => parked && now - dueAt > config.hours * HOUR_MS)
-    .sort((one, other) => other.dueAt - one.dueAt)
+  const overdue = overdueTransactions(options).sort((one, other) => other.dueAt - one.dueAt)
   const quotaBytes = (config.bytes ?? diskBytes()) / 2
   const bytesMax = ROOM_SHARE * Math.min(OPEN_TRANSACTION_BYTES_MAX, quotaBytes)
   let [count, bytes] = [0, 0]
@@ -34,6 +39,7 @@ export function endedTransactions(options: ParkedOptions): TransactionView[] {
 
 export async function rollBackEnded(
   options: ParkedOptions & Pick<BrokerContext, 'log' | 'logger'>,
+  rolledBack: () => void,
 ): Promise<void> {
   for (const { transaction, topicId } of endedTransactions(options)) {
     const transactionId = encodeTransactionId({ topicId, transaction })
@@ -44,5 +50,6 @@ export async function rollBackEnded(
     await options.log.propose(
       encodeCommand({ type: 'endTransaction', transaction, topicId, resolution: 'rollback' }),
     )
+    rolledBack()
   }
 }

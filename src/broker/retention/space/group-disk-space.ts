@@ -67,7 +67,10 @@ export interface GroupDiskSpaceOptions {
 }
 
 /** What status and metrics read of a `GroupDiskSpace`. */
-export type GroupDiskSpaceState = Pick<GroupDiskSpace, 'refusal' | 'isReserveExhausted' | 'spared' | 'poll'>
+export type GroupDiskSpaceState = Pick<
+  GroupDiskSpace,
+  'refusal' | 'isReserveExhausted' | 'spared' | 'spareBytes' | 'poll'
+>
 
 const UNREPORTED: DiskSpace = { freeBytes: Number.POSITIVE_INFINITY, reserveBytes: 0 }
 
@@ -187,12 +190,17 @@ export class GroupDiskSpace {
    * Absent readers yield before sends are refused.
    */
   get missingBytes(): number {
+    return Math.max(0, -this.spareBytes)
+  }
+
+  /** What the fullest of these disks can take before it is short; negative if it is. */
+  get spareBytes(): number {
     const headroomBytes = HEADROOM_SHARE * this.#options.own.space.totalBytes
-    const missing = this.#voterSpaces.map(({ freeBytes, reserveBytes, log }) => {
+    const spare = this.#voterSpaces.map(({ freeBytes, reserveBytes, log }) => {
       const undeletedBytes = Math.max(0, (log?.floor ?? 0) - (log?.start ?? 0))
-      return reserveBytes + Math.max(reserveBytes, headroomBytes) - freeBytes - undeletedBytes
+      return freeBytes + undeletedBytes - reserveBytes - Math.max(reserveBytes, headroomBytes)
     })
-    return Math.max(0, ...missing)
+    return Math.min(...spare)
   }
 
   get #voterSpaces(): DiskSpace[] {

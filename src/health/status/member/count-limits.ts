@@ -74,7 +74,7 @@ const COUNT_LIMITS: Readonly<Record<keyof Counts, CountLimit>> = {
   ],
   retainedPercent: [
     'retained_data_percent',
-    'percent of the disk quota for kept, delayed, half and retained messages and ledgers',
+    'percent of the disk quota for kept, overdue, delayed, half and retained messages and ledgers',
     100,
     'consume or delete some of them, or raise retention.bytes',
   ],

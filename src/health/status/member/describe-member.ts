@@ -35,6 +35,7 @@ import type { Overload } from './overload.ts'
 import type { LogStore } from '../../../dledger/log/log-store.ts'
 import type { IdentityStore } from '../../../dledger/membership/identity-store.ts'
 import type { Rebuilds } from '../../../dledger/tables/rebuilds.ts'
+import { overdueStatus } from './overdue-holders.ts'
 import { quotaRefusals } from './quota-refusals.ts'
 
 /** How a member serves classic clients. */
@@ -347,8 +348,12 @@ function ownStanding({ members, config, storage }: MemberFacts): Problem[] {
 const GROUPS_NAMED_MAX = 5
 
 /** Names the consumer groups with the most recent losses, the latest first. */
-export function retentionStatus(broker: Pick<Broker, 'machine' | 'log' | 'room'>): RetentionStatus {
+export function retentionStatus(
+  broker: Pick<Broker, 'machine' | 'log' | 'room' | 'retention' | 'time'>,
+): RetentionStatus {
   const { machine } = broker
+  const { rolledBackTransactions } = broker.retention
+  const overdue = broker.log.leading ? overdueStatus(broker) : undefined
   const losses = machine.losses()
   const latestFirst = [...losses].sort(([, one], [, other]) => other.lastAtMs - one.lastAtMs)
   return {
@@ -357,6 +362,8 @@ export function retentionStatus(broker: Pick<Broker, 'machine' | 'log' | 'room'>
     mqttLost: machine.mqtt.counters.fields.lost,
     mqttLostAtMs: machine.mqtt.counters.fields.lostAt,
     quotaRefusals: broker.log.leading ? quotaRefusals(broker) : [],
+    ...(overdue !== undefined && { overdue }),
+    ...(rolledBackTransactions > 0 && { rolledBackTransactions }),
   }
 }
 

@@ -1,5 +1,6 @@
 /** Predicts when this member's disk reaches its reserve, from the recent growth of the log and from what retention will delete. */
 import { rethrowInvariant } from '../../../base/assert.ts'
+import { logPosition } from '../../../base/brand.ts'
 import type { Clock, Logger } from '../../../base/ports.ts'
 import { aligned, repeat, type Repeater } from '../../../base/tasks/repeat.ts'
 import { HOUR_MS } from '../../../base/units.ts'
@@ -14,6 +15,8 @@ const SAMPLE_MS = 10_000
 const SAMPLES_MAX = 91
 const SAMPLES_MIN = 13
 const WARNING_HOURS = 6
+/** A segment that has been due for longer is held, because a rise of the floor takes less. */
+const HELD_MS_MIN = 300_000
 
 export interface DiskForecasterOptions {
   readonly broker: Broker
@@ -31,6 +34,7 @@ export interface LogOutlook {
   readonly bytesPerMs: number
   /** The age of the oldest retained entry. */
   readonly ageMs: number
+  /** Infinite while the log stays beyond its retention time, for example for overdue messages. */
   readonly retentionMs: number
   /** The log's share of `retention.bytes`. */
   readonly retentionBytes: number | undefined
@@ -42,6 +46,8 @@ export class DiskForecaster {
   #samples: { readonly mono: number; readonly end: number }[] = []
   /** The timestamp of the first entry of the log that begins at `start`. */
   #oldest: { readonly start: number; readonly stampMs: number } | undefined
+  /** The timestamp of the entry at `#laterPosition`, once the log has one. */
+  #later: { readonly position: number; readonly stampMs: number } | undefined
   #isReading = false
   #wasShort = false
   readonly #checks: Repeater
@@ -61,7 +67,7 @@ export class DiskForecaster {
 
   #check(): void {
     this.#sample()
-    void this.#readOldest()
+    void this.#readStamps()
     const isShort = this.#isShort
     if (isShort && !this.#wasShort)
       this.#options.logger.warn({ ...this.forecast }, 'the disk will be full soon')
@@ -96,7 +102,7 @@ export class DiskForecaster {
       segmentBytes,
       bytesPerMs,
       ageMs: Math.max(1, clock.wall() - (this.#oldest?.stampMs ?? clock.wall())),
-      retentionMs: hours * HOUR_MS,
+      retentionMs: this.#isHeld ? Infinity : hours * HOUR_MS,
       retentionBytes:
         bytes === undefined
           ? undefined
@@ -125,6 +131,20 @@ export class DiskForecaster {
     ]
   }
 
+  /** Only the leader knows the holders of overdue messages, but every member sees that expired segments stay. */
+  get #isHeld(): boolean {
+    const { retention, clock } = this.#options
+    const ageMs = clock.wall() - (this.#later?.stampMs ?? Infinity)
+    return this.#later?.position === this.#laterPosition && ageMs > retention().hours * HOUR_MS + HELD_MS_MIN
+  }
+
+  /** Once the log before this position has expired, the floor rises even if members lag. */
+  get #laterPosition(): number {
+    const { broker, retention } = this.#options
+    const { start, segmentBytes } = broker.log.retained.span
+    return start + segmentBytes * (1 + Math.ceil(retention().awayBytes / segmentBytes))
+  }
+
   /** Whether the disk will be full within `WARNING_HOURS`. A disk that is already full is reported as a problem instead. */
   get #isShort(): boolean {
     const fullInMs = this.forecast?.fullInMs ?? 0
@@ -145,26 +165,34 @@ export class DiskForecaster {
   }
 
   /**
-   * Reads the timestamp of the oldest entry, and again only after retention has deleted a segment. A failed read is repeated
+   * Reads the two timestamps, and again only after retention has deleted a segment. A failed read is repeated
    * with the next sample.
    */
-  async #readOldest(): Promise<void> {
+  async #readStamps(): Promise<void> {
     const { retained } = this.#options.broker.log
     const { start } = retained.span
-    if (this.#isReading || this.#oldest?.start === start) return
+    if (this.#isReading) return
     this.#isReading = true
     try {
-      for await (const body of retained.bodiesFrom(start)) {
-        const stampMs = timesOf(body)?.stampMs
-        if (stampMs === undefined) continue
-        this.#oldest = { start, stampMs }
-        return
-      }
+      const oldestMs = this.#oldest?.start === start ? undefined : await this.#stampFrom(start)
+      if (oldestMs !== undefined) this.#oldest = { start, stampMs: oldestMs }
+      const position = this.#laterPosition
+      if (this.#later?.position === position || position >= retained.appliedEnd) return
+      const stampMs = await this.#stampFrom(position)
+      if (stampMs !== undefined) this.#later = { position, stampMs }
     } catch (error) {
       rethrowInvariant(error)
     } finally {
       this.#isReading = false
     }
+  }
+
+  async #stampFrom(position: number): Promise<number | undefined> {
+    for await (const body of this.#options.broker.log.retained.bodiesFrom(logPosition(position))) {
+      const stampMs = timesOf(body)?.stampMs
+      if (stampMs !== undefined) return stampMs
+    }
+    return undefined
   }
 }
 

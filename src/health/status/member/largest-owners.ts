@@ -37,7 +37,7 @@ export function groupWithMostSubscriptions(view: MachineView): string {
   return group === undefined ? '' : `consumer group "${group.name}"`
 }
 
-/** The largest owner of the data that retention never deletes: kept, delayed, half and held messages, and ledgers. */
+/** The largest owner of the data that retention never deletes: kept, overdue, delayed, half and held messages, and ledgers. */
 export function largestRetainedOwner(view: MachineView, keptBytes?: ReadonlyMap<TopicId, number>): string {
   const owners = new Map(view.pinnedBytesByOwner())
   for (const { id, name } of view.topics())

@@ -10,6 +10,7 @@ import { peerStates } from '../../../admin/peer-states.ts'
 import { type MemberFacts, memberAddresses } from './describe-member.ts'
 import { directoryMetrics } from './directory-size.ts'
 import { standbySites } from '../verdict/standby-verdict.ts'
+import { overdueStatus } from './overdue-holders.ts'
 
 const ROLES: Readonly<Record<string, number>> = { preCandidate: 1, candidate: 1, follower: 2, leader: 3 }
 const PREFIX = 'rocketmq_dledger_'
@@ -280,6 +281,16 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
       { labels: { kind: 'dead_letter' }, value: losses.deadLetters },
       { labels: { kind: 'mqtt' }, value: broker.machine.mqtt.counters.fields.lost },
     ]),
+    counter(
+      'retention_rolled_back_transactions_total',
+      'Parked transactions that retention rolled back.',
+      broker.retention.rolledBackTransactions,
+    ),
+    gauge(
+      'overdue_bytes',
+      'Log bytes of the messages that are past their retention, and stay for a holder. 0 except on a leader.',
+      broker.log.leading ? (overdueStatus(broker)?.bytes ?? 0) : 0,
+    ),
     counter(
       'expired_messages_total',
       'Messages whose time to live expired before delivery.',

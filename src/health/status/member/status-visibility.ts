@@ -6,11 +6,18 @@ import {
   ignoredNamespacesText,
   type Problem,
 } from '../../../base/health/problems.ts'
-import type { MemberStatus, QuotaRefusal, TopicPlacementSummary } from '../../../rpc/generated/admin-types.ts'
+import type {
+  MemberStatus,
+  OverdueHolder,
+  QuotaRefusal,
+  TopicPlacementSummary,
+} from '../../../rpc/generated/admin-types.ts'
 import { problemsIn, sentenceFields, type SentenceList } from './member-problems.ts'
 
 export interface StatusReader extends Visibility {
   readonly seesEveryTopic: boolean
+  /** Whether the reader may list MQTT sessions and AMQP connections. */
+  readonly seesClients?: boolean
 }
 
 /** Redacts a status for one caller. Problems lose their names but are never dropped, so every caller gets the same verdict. */
@@ -29,6 +36,12 @@ export function visibleStatus(status: MemberStatus, caller: StatusReader): Membe
       ...retention,
       groups: retention.groups.filter((name) => caller.seesGroup(name)),
       quotaRefusals: retention.quotaRefusals.map((one) => visibleRefusal(one, caller)),
+      ...(retention.overdue && {
+        overdue: {
+          ...retention.overdue,
+          holders: retention.overdue.holders.map((one) => visibleHolder(one, caller)),
+        },
+      }),
     },
     catalog: catalog && {
       ...catalog,
@@ -46,6 +59,22 @@ function visibleRefusal({ topic, slowestGroup, ...rest }: QuotaRefusal, caller: 
     ...(topic !== undefined && caller.seesTopic(topic) && { topic }),
     ...(slowestGroup !== undefined && caller.seesGroup(slowestGroup) && { slowestGroup }),
   }
+}
+
+function visibleHolder(holder: OverdueHolder, caller: StatusReader): OverdueHolder {
+  const { name, topic, jmsSubscriptionId, ...rest } = holder
+  const seesName = name !== undefined && seesHolder(holder.kind, name, caller)
+  return {
+    ...rest,
+    ...(seesName && { name }),
+    ...(seesName && jmsSubscriptionId !== undefined && { jmsSubscriptionId }),
+    ...(topic !== undefined && caller.seesTopic(topic) && { topic }),
+  }
+}
+
+function seesHolder(kind: string, name: string, caller: StatusReader): boolean {
+  if (kind === 'subscription' || kind === 'deadLetters') return caller.seesGroup(name)
+  return kind === 'forward' ? caller.seesTopic(name) : caller.seesClients === true
 }
 
 function visibleTopic(topic: TopicPlacementSummary, caller: StatusReader): TopicPlacementSummary {

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import {
   DiskForecaster,
   type LogOutlook,
@@ -8,7 +8,7 @@ import { CONFIG_DEFAULTS } from '../../../../src/config/config.ts'
 import { exposition } from '../../../../src/observe/prometheus.ts'
 import { QuietLogger } from '../../../support/simulated/manual-clock.ts'
 import { withLogDisk } from '../../../support/simulated/log-disk.ts'
-import { SimBroker } from '../../../support/simulated/sim-broker.ts'
+import { LONG_TICKS, SimBroker } from '../../../support/simulated/sim-broker.ts'
 
 /** A log at its steady size: 1,000 ms of 1 byte per ms. */
 const STEADY: LogOutlook = {
@@ -110,4 +110,32 @@ test("retention.bytes does not cap a log whose compaction's copies take it beyon
   sim.disk.space = async () => ({ freeBytes, totalBytes: 2 ** 40 })
   await sim.run(2_000, 1_000)
   expect(forecaster.warnings()).toEqual([expect.stringContaining('full within 6 hours')])
+})
+
+test.each([
+  ['deletes', false, []],
+  ['holds for a reader', true, [expect.stringContaining('full within 6 hours')]],
+])('the forecast of a log whose expired segments retention %s', async (_, hasReader, warnings) => {
+  const retention = { ...CONFIG_DEFAULTS.retention, hours: 1 / 60, awayBytes: 0 }
+  const sim = await SimBroker.start({ ...LONG_TICKS, segmentBytes: 1 << 17, retention })
+  const { broker, clock } = sim
+  await sim.finish(sim.admin.createTopic('t', 0, 1))
+  if (hasReader) await sim.finish(broker.names.declare('g', broker.machine.topic('t'), {}))
+  const freeBytes = 2 * broker.diskGuard.space.reserveBytes + 1_000_000
+  sim.disk.space = async () => ({ freeBytes, totalBytes: 2 * freeBytes })
+  vi.spyOn(broker.diskGuard, 'fileSystems', 'get').mockReturnValue([
+    { folders: ['log'], freeBytes: broker.diskGuard.space.reserveBytes + 1_000_000 },
+  ])
+  const forecaster = new DiskForecaster({
+    broker,
+    retention: () => retention,
+    clock,
+    logger: new QuietLogger(),
+  })
+  forecaster.start()
+  for (let round = 0; round < 24; round++) {
+    await sim.send('t', [`${round}`.padEnd(40_000, '.')])
+    await sim.run(20_000, 5_000)
+  }
+  expect([broker.machine.floor === 0, forecaster.warnings()]).toEqual([hasReader, warnings])
 })

@@ -8,6 +8,7 @@ import { Charts, KeyFigures, Scope, useHistory } from './figures.tsx'
 import { LaggingGroups, useLag } from './lagging-groups.tsx'
 import { MemberCards } from './member-cards.tsx'
 import { Missing } from './missing.tsx'
+import { Overdue } from './overdue.tsx'
 import { t } from './strings.ts'
 import { Verdict } from './verdict.tsx'
 
@@ -33,6 +34,7 @@ export function OverviewPage(): JSX.Element {
         )}
       </Loaded>
       {shown.length > 0 && <MemberCards groups={shown} />}
+      <Overdue groups={shown} />
       <div class="overview-pair">
         <LaggingGroups query={lagging} isLeaderless={isLeaderless} />
         <Events namesGroups={groups.length > 1} />

@@ -19,14 +19,14 @@ export const t = strings({
     never: 'Never',
     retention: 'Messages kept',
     kept: 'Until consumed',
-    notKept: 'Within retention',
+    notKept: 'While there is room',
     dormant: 'Topic is missing',
     owed: (count: string) => `The subscription is ready. Its lag is ${count}.`,
-    notKeptHint: 'The topic does not keep unconsumed messages, so retention can delete them first.',
+    notKeptHint: 'The backlog stays unless the group is absent when space is short, or a hard limit ends it.',
     keepsNothing: 'Set to keep nothing',
     keep: 'Keep messages',
     keepBody: (group: string, topic: string) =>
-      `If topic ${topic} keeps unconsumed messages, it keeps them for consumer group ${group} again.`,
+      `The messages of topic ${topic} outlast their retention again until consumer group ${group} has consumed them.`,
     keepNothing: 'Keep nothing',
     keepNothingBody: (group: string, topic: string) =>
       `Consumer group ${group} still reads topic ${topic}, but retention can delete messages before the group consumes them.`,
@@ -37,6 +37,8 @@ export const t = strings({
     deleteBody: (group: string, topic: string) =>
       `Consumer group ${group} loses its positions in topic ${topic}.`,
     released: 'Released to retention',
+    overdue: (count: string) =>
+      `${count} of these messages are overdue. Retention deletes them within minutes, unless another reader is owed them.`,
     keptForOthers: 'Kept for other readers',
     keptForNext: 'Kept for the next subscription',
     releasedFailures: 'Dead letters and retries no longer kept',
@@ -58,14 +60,14 @@ export const t = strings({
     never: '从未使用',
     retention: '消息保留',
     kept: '直到被消费',
-    notKept: '仅在保留期内',
+    notKept: '空间充足时保留',
     dormant: '主题不存在',
     owed: (count: string) => `订阅已就绪，当前堆积量为 ${count}。`,
-    notKeptHint: '该主题不保留未消费的消息，它们可能在消费前被保留策略删除。',
+    notKeptHint: '积压消息会一直保留，除非空间不足时该消费者组长期无进展，或消息达到硬性时限。',
     keepsNothing: '已设为不保留',
     keep: '保留消息',
     keepBody: (group: string, topic: string) =>
-      `如果主题 ${topic} 保留未消费的消息，它将重新为消费者组 ${group} 保留。`,
+      `主题 ${topic} 的消息将重新为消费者组 ${group} 保留，超过保留时长也不删除。`,
     keepNothing: '不保留',
     keepNothingBody: (group: string, topic: string) =>
       `消费者组 ${group} 仍可读取主题 ${topic}，但其未消费的消息可能被保留策略删除。`,
@@ -74,6 +76,7 @@ export const t = strings({
     delete: '删除订阅',
     deleteBody: (group: string, topic: string) => `消费者组 ${group} 将失去在主题 ${topic} 中的消费位点。`,
     released: '释放给保留策略',
+    overdue: (count: string) => `其中 ${count} 条消息已超期。除非其他读取方仍需要，它们将在几分钟内被删除。`,
     keptForOthers: '为其他读取方保留',
     keptForNext: '为下一个订阅保留',
     releasedFailures: '不再保留的死信和重试消息',

@@ -145,7 +145,7 @@ async function keepNothing({ group, topic }: Names): Promise<boolean> {
   const body = (
     <div class="stack">
       <p>{visible(t.keepNothingBody(group, topic))}</p>
-      {preview?.subscription?.kept !== false && <Release preview={preview} />}
+      <Release preview={preview} />
       {preview?.noOtherKeeper === true && <Notice tone="warn">{t.firstReader}</Notice>}
     </div>
   )
@@ -207,6 +207,9 @@ function Release({ preview }: { readonly preview: SubscriptionDescription | unde
           [t.releasedFailures, formatNumber(preview.releasedFailures)],
         ]}
       />
+      {preview.overdue !== undefined && (
+        <Notice tone="warn">{t.overdue(formatNumber(preview.overdue))}</Notice>
+      )}
     </>
   )
 }
