@@ -116,6 +116,9 @@ test('everything is verified before a member stops, and all members stop before 
   expect(ports.lines.filter((line) => !line.includes('write ')).map((line) => line.split('\n')[0])).toEqual([
     'Plan for cluster c, revision 1:',
     ...['g', 'h'].map((group) => `Restore ${group} to 1970-01-01T00:00:00.000Z (0 B):`),
+    ...['g', 'h'].map((group) =>
+      expect.stringMatching(`^warning: the backup of ${group} .* retention.hours`),
+    ),
     'Verifying the backup of g',
     'Verifying the backup of h',
     'Stopping g on a',

@@ -169,7 +169,9 @@ test('a restore onto new hosts may leave a minority of the old ones running', as
   edit(conf, 'a, b, c', 'a, d, c')
   await station.restore(conf)
   expect([station.restored, station.recordOn('d').revision]).toEqual([['a', 'd', 'c'], 2])
-  expect(station.ports.lines.filter((line) => line.startsWith('warning'))).toEqual([])
+  expect(station.ports.lines.filter((line) => line.startsWith('warning'))).toEqual([
+    expect.stringContaining('the backup of g0 is'),
+  ])
 })
 
 test('a name server of an earlier release gets no key that it refuses', async () => {

@@ -233,7 +233,10 @@ test('bad requests are refused with their cause, and so are too many at once', a
 })
 
 test('messages that retention removes from a backlog reach the session, the summary, status and the log', async () => {
-  await start({ segmentBytes: 1 << 17, retention: { hours: 0.1, bytes: undefined, awayBytes: 0 } })
+  await start({
+    segmentBytes: 1 << 17,
+    retention: { hours: 0.1, hoursMax: 0.1, bytes: undefined, awayBytes: 0 },
+  })
   const { sim } = mqtt
   await (await subscriber('away', 'a')).disconnect()
   const publisher = await mqtt.connect({ clientId: 'publisher' })
