@@ -26,6 +26,49 @@ export const DELIVERY_MUTANTS: readonly Mutant[] = [
       'range.start > range.end',
     ],
   ]),
+  ...mutantsOf('broker/retention/overdue/overdue-messages.ts', 'keeping', [
+    ['trims the messages that a reader is owed', 'Math.min(first, start))', 'Math.max(first, start))'],
+    [
+      'holds overdue messages past a hard limit',
+      'Math.max(owedFrom, hardEnd)',
+      'Math.max(owedFrom, 0 * hardEnd)',
+    ],
+  ]),
+  ...mutantsOf('broker/retention/overdue/rise-plan.ts', 'keeping', [
+    [
+      'lets a progressing holder yield',
+      '.filter(({ isAbsent }) => isAbsent)',
+      '.filter(({ bytes }) => bytes > 0)',
+    ],
+    ['lets no holder yield', 'if (bytes > bytesMax)', 'if (bytes < 0 * bytesMax)'],
+  ]),
+  ...mutantsOf('broker/retention/overdue/holders.ts', 'keeping', [
+    [
+      'deletes unread dead letters by age',
+      'forwards.length === 0 && !groups',
+      'forwards.length < 0 && !groups',
+    ],
+  ]),
+  ...mutantsOf('broker/machine/subscription/progress.ts', 'keeping', [
+    ['takes a poll for progress', '?.omitsProgress ? lastUseOf', '?.omitsProgress !== false ? lastUseOf'],
+  ]),
+  ...mutantsOf('broker/retention/floor/floor-raiser.ts', 'keeping', [
+    [
+      'leaves overdue messages in flight below the floor',
+      'yield* this.#options.overdue.stranded(yielding)',
+      'if (yielding.size < 0) yield* this.#options.overdue.stranded(yielding)',
+    ],
+  ]),
+  ...mutantsOf('broker/retention/keeping/retained-budget.ts', 'keeping', [
+    ['lets a slow reader fill the disk', '|| this.#fillsDisk(id)', '|| this.#fillsDisk(-id)'],
+  ]),
+  ...mutantsOf('broker/machine/retention/release-mark.ts', 'keeping', [
+    [
+      'applies a trim that was planned before a replay',
+      'if (owedFrom === undefined) return false',
+      'if (owedFrom === undefined || owedFrom >= 0) return false',
+    ],
+  ]),
   ...mutantsOf('broker/machine/consume/offsets/reset-offsets.ts', 'year', [
     [
       'destroys a held backlog in a reset to the earliest message',

@@ -1,15 +1,23 @@
-/** Turns time into events of the history: it reports each message as aged or expired before a broker may treat it so. */
+/** Turns time into events of the history: it reports what has aged, expired or become absent before a broker may treat it so. */
 import { HOUR_MS } from '../settings.ts'
 import type { Scene, Topic } from './scene.ts'
 
 /** More than the clocks advance between two skips, and than a broker's time for a message differs from ours. */
 const MARGIN_MS = HOUR_MS
+/** Under a size limit, a reader may be absent after an hour. A whole run takes half an hour without its skips. */
+const CROWDED_ABSENCE_MS = HOUR_MS / 3
 
 interface Dated {
   readonly key: string
   readonly brokerGroup: string
   readonly sentMs: number
   readonly timeToLiveMs: number | undefined
+}
+
+interface Reader {
+  readonly topic: string
+  readonly group: string
+  readonly brokerGroup: string
 }
 
 export class Calendar {
@@ -20,6 +28,10 @@ export class Calendar {
   readonly #lastAcknowledgedMs = new Map<Topic, number>()
   /** The broker groups whose log may be at its size limit. */
   readonly #crowded = new Set<string>()
+  /** `retention.hoursMax`, by broker group. */
+  readonly #hardLimitsMs = new Map<string, number>()
+  /** When each reader last acknowledged a message, until it is reported as absent. */
+  readonly #progress = new Map<string, Reader & { readonly atMs: number }>()
 
   constructor(scene: Scene, logRetentionMs: number) {
     this.#scene = scene
@@ -30,6 +42,10 @@ export class Calendar {
     this.#sent.getOrInsert(topic, []).push(...messages)
     this.#lastAcknowledgedMs.set(topic, this.#scene.wallMs)
     this.#advanceIn(topic, 0)
+  }
+
+  progressed(reader: Reader): void {
+    this.#progress.set(JSON.stringify(reader), { ...reader, atMs: this.#scene.wallMs })
   }
 
   /** No message of the topic was stored later. */
@@ -45,16 +61,31 @@ export class Calendar {
   /** Call it before the clocks step forward. */
   advance(ms: number): void {
     for (const topic of this.#sent.keys()) this.#advanceIn(topic, ms)
+    for (const [name, { atMs, ...reader }] of this.#progress) {
+      const isCrowded = this.#crowded.has(reader.brokerGroup)
+      const absentAtMs = atMs + (isCrowded ? CROWDED_ABSENCE_MS : this.#logRetentionMs - MARGIN_MS)
+      if (this.#scene.wallMs + ms < absentAtMs) continue
+      this.#progress.delete(name)
+      this.#scene.record({ type: 'absent', ...reader })
+    }
+  }
+
+  /** Call it before `retention.hoursMax` is set, and after it is removed. */
+  limit(brokerGroup: string, ms: number): void {
+    this.#hardLimitsMs.set(brokerGroup, ms)
+    this.advance(0)
   }
 
   /** Call it before large sends. Until `relieve`, the size limit may delete any message without a retention time of its own. */
   crowd(brokerGroup: string): void {
     this.#crowded.add(brokerGroup)
+    this.#scene.record({ type: 'space', brokerGroup, isShort: true })
     this.advance(0)
   }
 
   relieve(brokerGroup: string): void {
     this.#crowded.delete(brokerGroup)
+    this.#scene.record({ type: 'space', brokerGroup, isShort: false })
   }
 
   /** Call it when a topic has a new retention time. Its preview must have counted the messages that are certainly older. */
@@ -71,6 +102,12 @@ export class Calendar {
     const expired = (this.#sent.get(topic) ?? [])
       .filter(({ sentMs, timeToLiveMs = Infinity }) => sentMs + timeToLiveMs <= timeMs)
       .flatMap(({ key }) => (topic.model.messages.get(key)?.isExpired === false ? key : []))
+    const limitMsIn = (brokerGroup: string): number =>
+      topic.retentionMs ?? this.#hardLimitsMs.get(brokerGroup) ?? Infinity
+    const limited = (this.#sent.get(topic) ?? [])
+      .filter(({ sentMs, brokerGroup }) => sentMs + limitMsIn(brokerGroup) <= timeMs)
+      .flatMap(({ key }) => (topic.model.messages.get(key)?.isLimited === false ? key : []))
+    if (limited.length > 0) scene.record({ type: 'limited', topic: topic.name, keys: limited })
     if (aged.length > 0) scene.record({ type: 'aged', topic: topic.name, keys: aged })
     if (expired.length > 0) scene.record({ type: 'expired', topic: topic.name, keys: expired })
   }

@@ -4,7 +4,7 @@ import { Tally } from '../../shared/tally.ts'
 import { runServiceSeed } from '../seed.ts'
 import { DELIVERY_RING_KINDS, drawDeliverySettings } from './plan.ts'
 
-const SEEDS = [2, 93, 123, 138, 182, 199, 203, 209]
+const SEEDS = { subscriptions: [2, 38, 93, 123, 138, 182, 199, 203, 209], keeping: [11, 27, 29, 32, 36, 40] }
 const FAULTS = ['outage', 'partition', 'crash', 'powerCut', 'transfer', 'restore', 'upgrade']
 const SITUATIONS = [
   // Order.
@@ -29,6 +29,23 @@ const SITUATIONS = [
   'owed message during a filter change',
   ...['receive', 'classic', 'pop'].map((protocol) => `filter change of a ${protocol} consumer`),
   'restore beside acknowledged or dropped messages',
+  'first subscription after a deletion by age',
+  // Overdue messages.
+  'overdue message',
+  'overdue retained message',
+  'overdue redriven message',
+  'overdue restored message',
+  'overdue message in a broker group that the reader had not reached',
+  'return to overdue messages that are in flight or parked',
+  'return to overdue messages after a leader change',
+  'replay between the plan of a trim and its commit',
+  ...['the size limit', 'a short disk'].flatMap((shortage) => [
+    `stopped reader yields at ${shortage}`,
+    `polling reader yields at ${shortage}`,
+    `slow reader refuses its topic at ${shortage}`,
+  ]),
+  ...['topic retention', 'time to live', 'retention.hoursMax'].map((limit) => `hard limit: ${limit}`),
+  ...['shortage of space', 'hard limit', 'time to live'].map((excuse) => `counted loss: ${excuse}`),
   // Refusals.
   'flood while a broker group without the topic is down',
   'flood after a leader change in an outage',
@@ -45,10 +62,12 @@ const SITUATIONS = [
 
 test('a few seeds pass, and together reach every situation', async () => {
   const total = new Tally()
-  for (const seed of SEEDS) {
-    const { failure, tally } = await runServiceSeed(drawDeliverySettings('subscriptions', seed))
-    expect(failure, `seed ${seed}`).toBeNull()
-    total.join(tally)
+  for (const profile of ['subscriptions', 'keeping'] as const) {
+    for (const seed of SEEDS[profile]) {
+      const { failure, tally } = await runServiceSeed(drawDeliverySettings(profile, seed))
+      expect(failure, `${profile} seed ${seed}`).toBeNull()
+      total.join(tally)
+    }
   }
   const events = [
     ...FAULTS.map((name) => `fault: ${name}`),

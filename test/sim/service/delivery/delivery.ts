@@ -11,7 +11,7 @@ const WORKLOADS = { keeping: runKeeping, subscriptions: runSubscriptions, year: 
 
 export async function runDelivery(cluster: Cluster, plan: DeliveryPlan): Promise<void> {
   const prng = new Prng(cluster.settings.seed + 17)
-  const scene = new Scene(cluster, plan.profile, prng.split())
+  const scene = new Scene(cluster, prng.split())
   await scene.found(plan.levels)
   await (plan.script ?? WORKLOADS[plan.profile])(scene, prng)
   await finish(scene)

@@ -17,8 +17,7 @@ export async function finish(scene: Scene): Promise<void> {
   const plainTopics = [...scene.topics].filter(
     (one) => !one.model.keeps && scene.consumers.of(one).length > 0,
   )
-  // Kept messages must outlast the retention time once more, and other topics must have something to deliver afterwards.
-  await drainAll(scene, plainTopics)
+  // Owed messages must outlast the retention time once more, and ordinary topics must have something to deliver afterwards.
   await scene.expire()
   for (const topic of plainTopics) await scene.senders.fill(topic)
   let hasLastReaders = false
@@ -41,6 +40,9 @@ export async function finish(scene: Scene): Promise<void> {
       hasLastReaders = true
     }
   }
+  for (const topic of scene.topics)
+    for (const reader of scene.consumers.readersOf(topic))
+      for (const at of scene.holdersOf(topic)) await scene.consumers.countLosses(reader, topic, at)
   for (const group of brokers.all) await group.converge()
   await checkHealthy(brokers.world, new Workstation(brokers.world))
 }
@@ -48,8 +50,9 @@ export async function finish(scene: Scene): Promise<void> {
 /** Lets every message age that has no retention time of its own. */
 async function undeleted(scene: Scene): Promise<string[]> {
   await scene.expire()
-  for (const topic of keepingTopicsOf(scene))
-    for (const at of scene.holdersOf(topic)) await scene.browse(topic, at)
+  for (const topic of scene.topics)
+    for (const at of topic.isJms || topic.model.isLite ? [] : scene.holdersOf(topic))
+      await scene.browse(topic, at)
   return scene.checker.undeleted()
 }
 

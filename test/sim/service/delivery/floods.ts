@@ -4,6 +4,12 @@ import { nameOf } from './brokers.ts'
 import { SIZE_LIMIT_BYTES } from './plan.ts'
 import type { Scene, Topic } from './scene.ts'
 
+/**
+ * A send that fills disks and quotas. It is no classic batch, because retention moves a staged batch that is less than a second
+ * older than the floor, and these sends fill many segments in a second.
+ */
+export const BULK = { count: 4, bodyBytes: 16_000, protocol: 'grpc' } as const
+export const BULK_BYTES = BULK.count * BULK.bodyBytes
 export const FLOOD_BODY_BYTES = 30_000
 const SENDS_PER_ROUND = 3
 /** A flood sends a quarter more than the quota. */

@@ -35,7 +35,19 @@ const STEP_CHANCES = {
 
 /** The chance of each fault and feature in a seed of each profile. `--without` removes any of them. */
 const CHANCES = {
-  keeping: { ...STEP_CHANCES, pull: 0.5, filters: 0.8, filterChanges: 0.3, skips: 0.5, peeks: 0.7 },
+  keeping: {
+    ...STEP_CHANCES,
+    pull: 0.5,
+    filters: 0.8,
+    filterChanges: 0.3,
+    skips: 0.5,
+    peeks: 0.7,
+    ordinaryTopic: 0.7,
+    longAbsence: 0.25,
+    hardLimit: 0.2,
+    slowReader: 0.15,
+    absentReader: 0.2,
+  },
   subscriptions: {
     ...STEP_CHANCES,
     restore: 0.7,

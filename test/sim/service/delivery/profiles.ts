@@ -3,21 +3,25 @@ import { TOPIC_TYPES } from '../../../../src/base/attributes/topic.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
 import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { GroupSettings } from './clients/commands.ts'
+import { runOverdueStories } from './overdue.ts'
 import type { Scene, Topic } from './scene.ts'
 import { Steps } from './steps.ts'
 
 const STEP_COUNT = 36
 const STEPS_BEFORE_UPGRADE = 5
 
-/** Readers of topics that keep unconsumed messages come late, filter, stay away and are deleted. */
+/** Readers come late, filter, stay away and are deleted. In most seeds, one of their two topics is an ordinary one. */
 export async function runKeeping(scene: Scene, prng: Prng): Promise<void> {
-  const topics: Topic[] = []
-  for (const name of ['orders', 'audit']) topics.push(await scene.commands.createTopic(name, { keeps: true }))
+  const topics = [
+    await scene.commands.createTopic('orders', { keeps: true }),
+    await scene.commands.createTopic('audit', { keeps: !scene.has('ordinaryTopic') }),
+  ]
   const planned = ['billing', 'monitor', 'weekly', 'search'].map((name) => ({ name, topics }))
   const steps = new Steps(scene, planned, prng)
   for (const settings of planned.slice(0, 2)) await steps.createGroup(settings)
   for (const topic of topics) await scene.senders.fill(topic)
   await run(steps)
+  await runOverdueStories(steps, prng.split())
 }
 
 /** Three broker groups must agree on who still needs each message, through faults and changes. */

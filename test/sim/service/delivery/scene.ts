@@ -18,7 +18,7 @@ import { Commands } from './clients/commands.ts'
 import { Consumers } from './clients/consumers.ts'
 import { storedKeys } from './clients/protocols.ts'
 import { Senders } from './clients/senders.ts'
-import type { DeliveryFeature, Profile } from './plan.ts'
+import type { DeliveryFeature } from './plan.ts'
 
 /** Longer than any invisible time of the consumers, and than the brokers wait for a silent client. */
 const REST_MS = 2 * HOUR_MS
@@ -32,7 +32,7 @@ export interface Topic {
   readonly model: TopicModel
   /** The broker groups that take its ordered keys. */
   placement: readonly string[]
-  /** A retention time that the topic guarantees. */
+  /** A retention time that the size limit does not shorten. */
   retentionMs?: number
   isRecreated?: boolean
 }
@@ -50,12 +50,11 @@ export class Scene {
   /** Its messages close the newest segment, which retention never deletes. */
   #filler: Topic | undefined
 
-  constructor(cluster: Cluster, profile: Profile, prng: Prng) {
+  constructor(cluster: Cluster, prng: Prng) {
     this.cluster = cluster
     this.brokers = new Brokers(cluster, (event) => this.record(event), prng.split())
     this.prng = prng
-    // In a year, the log is always near its size limit.
-    this.calendar = new Calendar(this, profile === 'year' ? 0 : cluster.settings.retention.hours * HOUR_MS)
+    this.calendar = new Calendar(this, cluster.settings.retention.hours * HOUR_MS)
   }
 
   get wallMs(): number {

@@ -220,14 +220,14 @@ export class Steps {
     }
     return [
       [8, true, () => senders.fill(topic)],
-      [isWhole ? 1 : 3, model.keeps, () => this.#serve(topic)],
+      [isWhole ? 1 : 3, model.keeps || scene.has('ordinaryTopic'), () => this.#serve(topic)],
       [1, true, () => brokers.retain()],
       [2, true, () => scene.expire()],
       [2, isWhole && brokers.all.length > 1, () => this.settle()],
       [2, scene.has('peeks'), peek],
       [5, isWhole && missing !== undefined, async () => missing && this.createGroup(missing)],
       [isOrdered(topic) ? 10 : 2, isCalm && others.length > 0 && scene.has('extensions'), extend],
-      [2, isCalm && model.keeps && scene.has('topicRecreation'), recreate],
+      [2, isCalm && (model.keeps || scene.has('ordinaryTopic')) && scene.has('topicRecreation'), recreate],
       [isWhole ? 3 : 8, this.#mayFlood(topic, at), () => this.#flood(topic, at)],
       [4, isWhole && !model.keeps && !model.isLite && scene.has('shortLivedGroups'), runJob],
     ]

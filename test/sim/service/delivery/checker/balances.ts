@@ -2,6 +2,7 @@
 import { assert } from '../../../../../src/base/assert.ts'
 import type { Counted, Event } from './history.ts'
 import { PROMISES } from './promises.ts'
+import type { Subscription } from './subscription-model.ts'
 import type { TopicModel } from './topic-model.ts'
 
 interface Account {
@@ -13,7 +14,7 @@ interface Account {
   mortal: number
   /** The messages that commands announced to skip. */
   announced: number
-  /** The group has had messages that were not kept, which retention may take. */
+  /** The group has had messages that retention may take. */
   mayLose: boolean
   /** Messages have entered the group that the history does not show. */
   hasUnknownPast: boolean
@@ -36,18 +37,18 @@ export class Balances {
       const hasUnknownPast = (event.start ?? '') === ''
       const counts = { acknowledged: 0, deadLettered: 0, mortal: 0, announced: 0 }
       const entered = topic.of(event.group).owed.size
-      const mayLose = hasUnknownPast || !topic.keeps
+      const mayLose = hasUnknownPast
       this.#accounts.set(event.group, { topic: topic.name, entered, ...counts, mayLose, hasUnknownPast })
     }
     if (event.type === 'unsubscribed') this.#accounts.delete(event.group)
     for (const [group, account] of this.#accounts)
       if (account.topic === topic.name && (!('group' in event) || event.group === group))
-        enter(account, event, topic)
+        enter(account, event, topic.of(group))
   }
 }
 
-function enter(account: Account, event: Event, topic: TopicModel): void {
-  account.mayLose ||= !topic.keeps
+function enter(account: Account, event: Event, { owed, excused }: Subscription): void {
+  account.mayLose ||= excused.values().some((excuse) => excuse !== 'time to live')
   if (event.type === 'sent') {
     account.entered += event.keys.length
     if (event.hasTimeToLive) account.mortal += event.keys.length
@@ -59,7 +60,7 @@ function enter(account: Account, event: Event, topic: TopicModel): void {
   else if (event.type === 'repositioned') {
     account.announced += event.announced ?? 0
     if (event.by === 'replay') account.mayLose = account.hasUnknownPast = true
-  } else if (event.type === 'counted') check(account, event, topic.of(event.group).owed.size)
+  } else if (event.type === 'counted') check(account, event, owed.size)
 }
 
 function check(account: Account, { group, byMember, isByOffset }: Counted, owedCount: number): void {
@@ -82,7 +83,7 @@ function check(account: Account, { group, byMember, isByOffset }: Counted, owedC
       'has no filtered message without a filter': filtered === 0,
       'has only messages with a time to live as expired': hasUnknownPast || expired <= account.mortal,
       'skips no more than commands announced': skipped <= account.announced,
-      'loses no kept message': mayLose || lost === 0,
+      'loses no message without an excuse': mayLose || lost === 0,
     }
     const brokenRules = Object.entries(rules).flatMap(([rule, holds]) => (holds ? [] : rule))
     assert(brokenRules.length === 0, PROMISES.balance, { group, brokenRules, balance, account, owedCount })

@@ -1,7 +1,7 @@
 /** The checker on invented histories. Each promise has one that keeps it, and one that breaks it. */
 import { describe, expect, test } from 'vitest'
 import { Checker } from './checker.ts'
-import type { Balance, Event, Handling, Start } from './history.ts'
+import { type Balance, type Event, type Handling, OLDEST_IF_FIRST, type Start } from './history.ts'
 import { PROMISES } from './promises.ts'
 
 const topic = 'orders'
@@ -75,6 +75,24 @@ const compared = (...rows: [group: string, brokerGroup: string, keeps?: boolean]
   type: 'compared',
   rows: rows.map(([group, brokerGroup, keeps = true]) => ({ topic, group, brokerGroup, keeps })),
 })
+const limited = (keys: string): Event => ({ type: 'limited', topic, keys: keys.split(' ') })
+const space = (isShort: boolean, brokerGroup = east): Event => ({ type: 'space', brokerGroup, isShort })
+const away = (group: string, type: 'absent' | 'abandoned' = 'absent'): Event => ({
+  type,
+  topic,
+  group,
+  brokerGroup: east,
+})
+const losses = (lost: number, more: object = {}): Event => ({
+  type: 'lossesCounted',
+  topic,
+  group: 'a',
+  brokerGroup: east,
+  unfinished: 0,
+  lost,
+  expired: 0,
+  ...more,
+})
 const plain: Event = { type: 'keepingSet', topic, keeps: false }
 const keepsNothing = (group: string): Event => ({ type: 'stoppedKeeping', topic, group })
 const filters = (group: string, ...filters: ('*' | 'even' | 'odd')[]): Event => ({
@@ -88,6 +106,11 @@ const everywhere = (group: string, keeps = true): Event =>
   compared([group, east, keeps], [group, west, keeps])
 const onlyEast: Event = { type: 'placed', topic, holders: [east], isLite: false }
 const restored = (lostFrom: string): Event => ({ type: 'restored', brokerGroup: east, lostFrom })
+
+/** In an ordinary topic, a reader has finished one message, and the next one has aged. */
+const overdue = [plain, read('a'), sent('m1 m2'), read('a', 'm1'), aged('m1 m2')]
+const deadLetter = [plain, read('a'), sent('m1 m2'), read('a', 'm1', 'deadLettered'), read('a', 'm2')]
+const lite: Event[] = [plain, { type: 'placed', topic, holders: [east], isLite: true }]
 
 /** The topic is in two broker groups, and keeps unconsumed messages. */
 function judge(events: readonly Event[]): Checker {
@@ -108,14 +131,80 @@ describe('what a subscription is owed', () => {
     ['the messages since its first read', 'm2', [read('a'), sent('m1 m2'), read('a', 'm1')]],
     ['a message that it holds', 'm1', [read('a'), sent('m1'), read('a', 'm1', 'held')]],
     ['an aged message of a keeping topic', 'm1', [read('a'), sent('m1'), aged('m1')]],
-    ['only the young messages of another topic', 'm2', [plain, read('a'), sent('m1 m2'), aged('m1')]],
+    ['an overdue message of an ordinary topic', 'm2', overdue],
+    ['an overdue message while it is absent and there is room', 'm2', [...overdue, away('a')]],
+    ['an overdue message while it progresses and space is short', 'm2', [...overdue, space(true)]],
+    ['no overdue message if it is absent when space is short', '', [...overdue, space(true), away('a')]],
+    ['none if space runs short while it is absent', '', [...overdue, away('a'), space(true), space(false)]],
+    [
+      'one if the shortage ended before its absence',
+      'm2',
+      [...overdue, space(true), space(false), away('a')],
+    ],
+    ['one if another broker group is short', 'm2', [...overdue, away('a'), space(true, west)]],
+    ['none if it only polls', '', [...overdue, away('a'), read('a', 'm2', 'held'), space(true)]],
+    ['one after it has returned', 'm2', [...overdue, away('a'), sent('m3'), read('a', 'm3'), space(true)]],
+    [
+      'only young messages in a shortage if it has never finished one',
+      'm2',
+      [plain, read('a'), sent('m1 m2'), aged('m1'), space(true)],
+    ],
+    ['no message past a hard limit, although it progresses', '', [...overdue, limited('m2')]],
+    [
+      'a kept message in spite of both',
+      'm1',
+      [read('a'), sent('m1'), aged('m1'), limited('m1'), space(true)],
+    ],
+    ['a dead letter after its age', 'm1', [...deadLetter, aged('m1'), redriven('a')]],
+    ['no aged dead letter in a shortage', '', [...deadLetter, aged('m1'), space(true), redriven('a')]],
+    ['no dead letter past a hard limit', '', [...deadLetter, aged('m1'), limited('m1'), redriven('a')]],
+    [
+      'an overdue message that a restored broker group had for it',
+      'm2',
+      [...overdue, everywhere('a', false), restored('m3')],
+    ],
+    [
+      'no overdue message if the backup may precede it',
+      '',
+      [plain, sent('m1'), declared('a', ''), everywhere('a', false), aged('m1'), restored('m2')],
+    ],
+    [
+      'an overdue message of another reader, from a stated start on',
+      'm2 m2',
+      [...overdue, declared('b', '')],
+    ],
+    [
+      'an aged lite message that it has seen waiting',
+      'm1',
+      [...lite, read('a'), sent('m1'), read('a'), aged('m1')],
+    ],
+    ['no other aged lite message', '', [...lite, read('a'), sent('m1'), aged('m1')]],
+    [
+      'the retained messages if it is the first',
+      'm2',
+      [plain, sent('m1 m2'), aged('m1'), declared('a', OLDEST_IF_FIRST)],
+    ],
+    [
+      'none if it is a later one',
+      '',
+      [...overdue, sent('m3'), read('a', 'm2 m3'), declared('b', OLDEST_IF_FIRST)],
+    ],
     ['nothing after a time to live', '', [read('a'), sent('m1'), { type: 'expired', topic, keys: ['m1'] }]],
     [
       'a kept message in a broker group that it has not reached',
       'm1',
       [read('a'), sent('m1', { brokerGroup: west })],
     ],
-    ['no other message there', '', [plain, read('a'), sent('m1', { brokerGroup: west })]],
+    [
+      'only the young messages of an ordinary topic there',
+      'm2',
+      [plain, read('a'), sent('m1 m2', { brokerGroup: west }), aged('m1')],
+    ],
+    [
+      'the overdue ones too once that broker group has copied it',
+      'm1',
+      [plain, read('a'), sent('m1', { brokerGroup: west }), everywhere('a', false), aged('m1')],
+    ],
     ['only what its filter matches', 'm2', [filters('a', 'even'), read('a'), sent('m1 m2')]],
     ['what either of two filters matches', 'm1 m2', [read('a'), filters('a', 'even', 'odd'), sent('m1 m2')]],
     ['what its new filter still matches', 'm1', [read('a'), sent('m1 m2'), filters('a', 'odd')]],
@@ -225,8 +314,8 @@ describe('what a subscription is owed', () => {
       ],
     ],
     [
-      'a retained message only until it has aged',
-      '',
+      'a retained message after it has aged',
+      'm1',
       [read('a'), sent('m1'), read('a', 'm1'), declared('b', ''), aged('m1')],
     ],
     [
@@ -252,9 +341,9 @@ describe('what a subscription is owed', () => {
       ],
     ],
     [
-      'no dead letter after the topic has stopped keeping',
+      'no dead letter in a shortage after the topic has stopped keeping',
       '',
-      [read('a'), sent('m1'), read('a', 'm1', 'deadLettered'), plain, redriven('a')],
+      [read('a'), sent('m1'), read('a', 'm1', 'deadLettered'), aged('m1'), space(true), plain, redriven('a')],
     ],
     [
       'no purged message',
@@ -282,6 +371,11 @@ describe('safety', () => {
   })
   const backlog = [read('a'), sent('m1 m2')]
   const consumed = [read('a'), sent('m1', large), read('a', 'm1')]
+
+  const yielded = [...overdue, away('a'), space(true)]
+  const largeBacklog = [sent('m3', large), aged('m3')]
+  const expired: Event = { type: 'expired', topic, keys: ['m2'] }
+  const lateReader = [plain, sent('m1'), sent('m2', large), aged('m1 m2'), declared('a', '')]
 
   const history = ['m1', 'm2'].flatMap((key) => [sent(key, { bodyBytes: 200 }), read('a', key)])
   const replay = moved('a', 'replay', '')
@@ -385,6 +479,54 @@ describe('safety', () => {
       [read('a'), sent('m1', large), refused],
       [read('a'), sent('m1', { bodyBytes: 299 }), refused],
     ],
+    ['backlog', 'an overdue message', [...yielded, reported('a', 0)], [...overdue, reported('a', 0)]],
+    ['stored', 'an overdue message', [...yielded, browsed('')], [...overdue, browsed('')]],
+    ['counted', 'a shortage', [...yielded, losses(1)], [...yielded, losses(0)]],
+    ['counted', 'a spared message', [...yielded, read('a', 'm2'), losses(0)], [...yielded, losses(0)]],
+    ['counted', 'a waiting message', [...yielded, losses(0, { unfinished: 1 })], [...yielded, losses(0)]],
+    [
+      'counted',
+      'a hard limit',
+      [...overdue, limited('m2'), losses(1)],
+      [...overdue, limited('m2'), losses(0)],
+    ],
+    [
+      'counted',
+      'a time to live',
+      [...overdue, expired, losses(0, { expired: 1 })],
+      [...overdue, expired, losses(0)],
+    ],
+    [
+      'counted',
+      'a dead letter',
+      [...deadLetter, aged('m1'), space(true), redriven('a'), losses(1)],
+      [...deadLetter, aged('m1'), space(true), redriven('a'), losses(0)],
+    ],
+    ['excused', 'age alone', [...overdue, space(true), space(false), losses(1)], [...overdue, losses(1)]],
+    [
+      'excused',
+      'a reader that keeps nothing',
+      [...overdue, keepsNothing('a'), losses(1)],
+      [...overdue, losses(1)],
+    ],
+    [
+      'accepted',
+      'a young backlog of an ordinary topic',
+      [...overdue, ...largeBacklog, refused],
+      [...overdue, sent('m3', large), refused],
+    ],
+    [
+      'accepted',
+      'an abandoned reader that polls',
+      [...overdue, away('a', 'abandoned'), ...largeBacklog, read('a', 'm2'), refused],
+      [...overdue, away('a', 'abandoned'), ...largeBacklog, read('a', 'm2', 'held'), refused],
+    ],
+    [
+      'accepted',
+      'a late reader of aged messages',
+      [...lateReader, read('a', 'm1'), refused],
+      [...lateReader, refused],
+    ],
     ['accepted', 'a hold that status does not name', [apart, named, refused], [apart, refused]],
     [
       'accepted',
@@ -431,7 +573,7 @@ describe('safety', () => {
     ['has no filtered message', { filtered: 1 }],
     ['as expired', { expired: 1 }],
     ['skips no more', { skipped: 1 }],
-    ['loses no kept message', { lost: 1 }],
+    ['loses no message without an excuse', { lost: 1 }],
     ['is equal on all members', { waiting: 0, inFlight: 1 }],
   ])('balance: %s', (rule, change) => {
     const ends = { filtered: 0, deadLettered: 0, expired: 0, skipped: 0, lost: 0 }
@@ -564,8 +706,22 @@ describe('liveness', () => {
       'm4',
       [...first, read('b', 'm1', 'deadLettered'), moved('b', 'reset', 'm6'), redriven('b'), read('b', 'm1')],
     ],
+    ['all aged messages of an ordinary topic', 'm1 m2 m3 m4', [...first, plain]],
     ['nothing for a reader without commits', '', [...first, read('b', '', 'uncommitted')]],
   ])('retention must delete %s', (_, keys, events) => {
     expect(keysIn(judge([...events, browsed('m1 m2 m3 m4 m5')]).undeleted())).toBe(keys)
+  })
+
+  test.each<[string, string, Event[]]>([
+    ['an overdue message past it', 'm2', [...overdue, limited('m2')]],
+    [
+      'an overdue message past its time to live',
+      'm2',
+      [...overdue, { type: 'expired', topic, keys: ['m2'] }],
+    ],
+    ['no other overdue message', '', overdue],
+    ['no kept message', '', [read('a'), sent('m2'), aged('m2'), limited('m2')]],
+  ])('a hard limit must delete %s', (_, keys, events) => {
+    expect(keysIn(judge([...events, browsed('m2')]).outlived())).toBe(keys)
   })
 })

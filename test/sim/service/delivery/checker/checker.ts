@@ -6,6 +6,7 @@
  */
 import { Balances } from './balances.ts'
 import type { Event, Listed } from './history.ts'
+import { Losses } from './losses.ts'
 import { PROMISES } from './promises.ts'
 import { type Place, Refusals } from './refusals.ts'
 import { TopicModel } from './topic-model.ts'
@@ -14,6 +15,12 @@ export class Checker {
   readonly #topics = new Map<string, TopicModel>()
   readonly #refusals = new Refusals((name) => this.topic(name))
   readonly #balances = new Balances((name) => this.topic(name))
+  readonly #losses = new Losses(
+    (name) => this.topic(name),
+    (situation) => this.#reach(situation),
+  )
+  /** The broker groups that may be short of space. */
+  readonly #short = new Set<string>()
   readonly #reach: (situation: string) => void
   #differences: readonly string[] = []
 
@@ -33,7 +40,7 @@ export class Checker {
 
   /** Workloads read a model to choose their next step, and change it only with events. */
   topic(name: string): TopicModel {
-    return this.#topics.getOrInsertComputed(name, () => new TopicModel(name, this.#reach))
+    return this.#topics.getOrInsertComputed(name, () => new TopicModel(name, this.#short, this.#reach))
   }
 
   add(event: Event): void {
@@ -44,9 +51,11 @@ export class Checker {
       for (const topic of this.#topics.values()) topic.loseUnsettledChanges()
     else if (event.type === 'apart')
       for (const topic of this.#topics.values()) topic.isApart = event.brokerGroup !== undefined
+    else if (event.type === 'space') this.#setSpace(event.brokerGroup, event.isShort)
     else if ('topic' in event) this.topic(event.topic).apply(event)
     this.#refusals.apply(event)
     this.#balances.apply(event)
+    this.#losses.apply(event)
   }
 
   /** The deliveries and agreements that are still outstanding. */
@@ -73,9 +82,22 @@ export class Checker {
     )
   }
 
+  /** The deletions by a hard limit that were outstanding when each topic was last browsed. Consumers need not have caught up. */
+  outlived(): string[] {
+    return [...this.#topics.values()].flatMap((topic) =>
+      topic.outlived().map((key) => `${PROMISES.limited}: ${key} of ${topic.name}`),
+    )
+  }
+
   /** The refusals that have not ended, provided that no message waits for a first reader any more. */
   unresumed(): string[] {
     return this.refusing.map(({ topic, brokerGroup }) => `${PROMISES.resumed}: ${topic} in ${brokerGroup}`)
+  }
+
+  #setSpace(brokerGroup: string, isShort: boolean): void {
+    if (isShort) this.#short.add(brokerGroup)
+    else this.#short.delete(brokerGroup)
+    for (const topic of this.#topics.values()) topic.excuseLosses()
   }
 
   #compare(rows: readonly Listed[]): void {

@@ -6,8 +6,12 @@
 
 export type Filter = '*' | 'even' | 'odd'
 
-/** The first key that a new subscription asks for; `undefined` if it states no start. */
-export type Start = string | undefined
+/**
+ * The first key that a new subscription asks for; `undefined` if it states no start. With `OLDEST_IF_FIRST`, it gets every retained
+ * message if it is the first subscription of its topic.
+ */
+export type Start = string | undefined | typeof OLDEST_IF_FIRST
+export const OLDEST_IF_FIRST = null
 
 /** What a consumer does with its messages. An `uncommitted` message is processed by a client that stores its own offsets. */
 export type Handling = 'acknowledged' | 'uncommitted' | 'deadLettered' | 'held'
@@ -89,21 +93,36 @@ export interface Counted extends OfSubscription {
   readonly isByOffset: boolean
 }
 
+/** What a broker group reports of a consumer group, for all of its topics together. */
+export interface LossesCounted extends OfSubscription, InBrokerGroup {
+  readonly type: 'lossesCounted'
+  /** The messages that are waiting or in flight. */
+  readonly unfinished: number
+  readonly lost: number
+  /** `undefined` if the group commits offsets, which do not say which messages had expired. */
+  readonly expired: number | undefined
+}
+
 export type TopicEvent =
   | Sent
   | Read
   | Declared
   | Repositioned
   | Counted
+  | LossesCounted
   // The topic was created, or has other broker groups than before.
   | (OfTopic & { readonly type: 'placed'; readonly holders: readonly string[]; readonly isLite: boolean })
   | (OfTopic & Announced & { readonly type: 'keepingSet'; readonly keeps: boolean })
   | (OfTopic & { readonly type: 'purged'; readonly announced: number; readonly announcedKept: number })
   | (OfTopic & { readonly type: 'topicDeleted' })
-  // From now on, retention may delete these messages unless the topic keeps them for a reader.
+  // From now on, retention may delete these messages unless a reader is owed them.
   | (OfTopic & Announced & { readonly type: 'aged'; readonly keys: readonly string[] })
   // From now on, the time to live of these messages may have ended.
   | (OfTopic & { readonly type: 'expired'; readonly keys: readonly string[] })
+  // From now on, these messages may be past the topic's retention time, or past `retention.hoursMax`.
+  | (OfTopic & { readonly type: 'limited'; readonly keys: readonly string[] })
+  // The reader may have finished no message for so long that it yields. If it is `abandoned`, that is certain.
+  | (OfSubscription & InBrokerGroup & { readonly type: 'absent' | 'abandoned' })
   // The filters of the running consumers: two while a release overlaps with its predecessor.
   | (OfSubscription & { readonly type: 'filtersSet'; readonly filters: readonly Filter[] })
   | (OfSubscription & { readonly type: 'stoppedKeeping' })
@@ -122,6 +141,8 @@ export type TopicEvent =
 export type Event =
   | TopicEvent
   | { readonly type: 'quotaSet'; readonly quotaBytes: number }
+  // The size limit may be reached or a disk near its reserve, or there is certainly room again.
+  | (InBrokerGroup & { readonly type: 'space'; readonly isShort: boolean })
   // A broker group is down or cut off, or none is.
   | { readonly type: 'apart'; readonly brokerGroup: string | undefined }
   | { readonly type: 'holdEnded' }

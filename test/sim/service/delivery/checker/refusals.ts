@@ -1,4 +1,4 @@
-/** Judges the sends that the quota for kept data has refused. A cause, once seen, excuses later refusals too. */
+/** Judges the sends that were refused because of kept or overdue messages. A cause, once seen, excuses later refusals too. */
 import { assert } from '../../../../../src/base/assert.ts'
 import type { Event } from './history.ts'
 import { PROMISES } from './promises.ts'
@@ -45,6 +45,9 @@ export class Refusals {
     } else if (event.type === 'sent') {
       this.#refusing.delete(nameOf(event))
       this.#noteBacklog(event, unreadIn(this.#topicOf(event.topic)))
+    } else if (event.type === 'aged') {
+      for (const brokerGroup of this.#topicOf(event.topic).holders)
+        this.#noteOverdue({ topic: event.topic, brokerGroup })
     } else if (event.type === 'repositioned' && event.by === 'replay') {
       // A replay returns a held message to its queue, which keeps it with the history behind it.
       this.#noteBacklog(event, this.#topicOf(event.topic).of(event.group).keptMessages)
@@ -52,14 +55,23 @@ export class Refusals {
       for (const [name, { topic }] of this.#refusing) if (topic === event.topic) this.#refusing.delete(name)
     } else if (event.type === 'refused') {
       const { topic, brokerGroup, reason } = event
+      this.#noteOverdue(event)
       const hasCause = this.#held.has(brokerGroup) || this.#backlogged.has(nameOf(event))
       assert(hasCause, PROMISES.accepted, { topic, brokerGroup, reason })
       this.#refusing.set(nameOf(event), { topic, brokerGroup })
     }
   }
 
-  /** A queue keeps everything from the first of the `blocking` messages on. */
-  #noteBacklog(place: Place, blocking: readonly Message[]): void {
+  /** The overdue messages of an abandoned reader are no cause. */
+  #noteOverdue(place: Place): void {
+    const overdue = [...this.#topicOf(place.topic).subscriptions.values()]
+      .filter(({ keeps, abandoned }) => keeps && !abandoned.has(place.brokerGroup))
+      .flatMap((one) => one.overdueIn(place.brokerGroup))
+    this.#noteBacklog(place, overdue, true)
+  }
+
+  /** A queue keeps everything from the first of the `blocking` messages on. Of an overdue backlog, only the aged part counts. */
+  #noteBacklog(place: Place, blocking: readonly Message[], isOverdue = false): void {
     const isThere = ({ brokerGroup }: Message): boolean => brokerGroup === place.brokerGroup
     const [first] = blocking
       .filter(isThere)
@@ -68,7 +80,11 @@ export class Refusals {
     if (first === undefined) return
     const bytes = this.#topicOf(place.topic)
       .messages.values()
-      .reduce((sum, one) => sum + (isThere(one) && one.key >= first ? one.bodyBytes : 0), 0)
+      .reduce(
+        (sum, one) =>
+          sum + (isThere(one) && one.key >= first && (one.isAged || !isOverdue) ? one.bodyBytes : 0),
+        0,
+      )
     if (bytes >= BACKLOG_SHARE_MIN * this.#quotaBytes) this.#backlogged.add(nameOf(place))
   }
 }

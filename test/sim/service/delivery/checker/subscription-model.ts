@@ -9,6 +9,8 @@ export interface Message {
   readonly bodyBytes: number
   isAged: boolean
   isExpired: boolean
+  /** Whether it may be past the topic's retention time, or past `retention.hoursMax`. */
+  isLimited: boolean
   /** Both by any consumer group. */
   isDelivered: boolean
   isConsumed: boolean
@@ -20,10 +22,15 @@ export interface Message {
 
 /** Why a subscription is owed a message. */
 export interface Debt {
-  readonly situation: string
-  /** Otherwise the debt ends when the message has aged. */
+  situation: string
+  /** A kept message outlasts a shortage of space and `retention.hoursMax`. */
   isKept: boolean
+  /** Whether the message's broker group certainly knows the reader. Only then must another message outlast its age. */
+  isKnown: boolean
 }
+
+/** Why a reader may lose a message that it was owed. */
+export type Excuse = 'time to live' | 'hard limit' | 'shortage of space' | 'keeping nothing'
 
 /** It follows the subscription through its deletions and creations. */
 export class Subscription {
@@ -40,12 +47,22 @@ export class Subscription {
   readonly lagging = new Set<string>()
   /** The broker groups in which a consumer has read. */
   readonly reached = new Set<string>()
+  /** The broker groups that have certainly copied the subscription from another. */
+  readonly copied = new Set<string>()
+  /** The broker groups in which the reader is certainly not absent, and those in which it certainly is. */
+  readonly progressing = new Set<string>()
+  readonly abandoned = new Set<string>()
   readonly owed = new Map<Message, Debt>()
+  /** The former debts. Each of these messages either arrives, or is counted as lost. */
+  readonly excused = new Map<Message, Excuse>()
+  /** The earlier messages that its start may have covered, if retention had not deleted them yet. */
+  readonly wanted = new Set<Message>()
   readonly delivered = new Set<Message>()
   /** The messages that were acknowledged, or dropped by a declared start. */
   readonly ended = new Set<Message>()
-  /** The kept messages that a redrive must return. */
-  readonly deadLetters = new Set<Message>()
+  /** The messages that a redrive must return, and those that it returns unless they are counted as lost. */
+  readonly deadLetters = new Map<Message, Debt>()
+  readonly excusedDeadLetters = new Map<Message, Excuse>()
   /** All former dead letters. After a replay, the original and its redriven copies may each arrive. */
   readonly rejected = new Set<Message>()
 
@@ -72,26 +89,50 @@ export class Subscription {
     return [...this.owed].flatMap(([message, { isKept }]) => (isKept ? message : []))
   }
 
+  /** The aged messages that a broker group may still hold for the reader. One wanted message that arrived proves the later ones. */
+  overdueIn(brokerGroup: string): Message[] {
+    const isThere = (one: Message): boolean => one.brokerGroup === brokerGroup
+    const wanted = [...this.wanted].filter(isThere)
+    const first = wanted.findIndex((one) => this.delivered.has(one))
+    return [...this.owed.keys(), ...this.excused.keys(), ...(first < 0 ? [] : wanted.slice(first))].filter(
+      (one) => isThere(one) && one.isAged && !this.delivered.has(one),
+    )
+  }
+
   become(state: Subscription['state'], missedBy: readonly string[] = []): void {
     // A subscription in an unknown state may have any past.
     const hasChangedFilter = state === 'unknown' || (state === 'present' && this.state === 'unknown')
     Object.assign(this, { state, keeps: true, isSettled: false, hasChangedFilter, hasOwnOffsets: false })
-    for (const set of [this.reached, this.owed, this.delivered, this.ended, this.deadLetters, this.rejected])
-      set.clear()
+    this.forgetPlaces()
+    for (const map of [this.owed, this.excused, this.deadLetters, this.excusedDeadLetters]) map.clear()
+    for (const set of [this.wanted, this.delivered, this.ended, this.rejected]) set.clear()
     for (const brokerGroup of missedBy) this.lagging.add(brokerGroup)
   }
 
-  /** Ends the debts that `isEnded` selects, and returns their messages. */
-  cancel(isEnded: (message: Message, debt: Debt) => boolean): Message[] {
-    const messages = [...this.owed].flatMap(([message, debt]) => (isEnded(message, debt) ? message : []))
+  /** Nothing is certain any more of what one broker group, or any, knows of the reader. */
+  forgetPlaces(brokerGroup?: string): void {
+    for (const set of [this.reached, this.copied, this.progressing, this.abandoned])
+      if (brokerGroup === undefined) set.clear()
+      else set.delete(brokerGroup)
+  }
+
+  /** The broker group now has the subscription, unless it has missed a change. */
+  makeKnownIn(brokerGroup: string): void {
+    if (!this.isCurrentIn(brokerGroup)) return
+    for (const [message, debt] of this.owed) debt.isKnown ||= message.brokerGroup === brokerGroup
+  }
+
+  /** Ends the debts and excuses that `isEnded` selects, and returns the messages of the debts. */
+  cancel(isEnded: (message: Message) => boolean): Message[] {
+    const messages = [...this.owed.keys()].filter(isEnded)
     for (const message of messages) this.owed.delete(message)
+    for (const others of [this.excused, this.wanted])
+      for (const message of others.keys()) if (isEnded(message)) others.delete(message)
     return messages
   }
 
   /** The topic no longer keeps anything for the subscription. */
   release(): void {
-    for (const debt of this.owed.values()) debt.isKept = false
-    this.cancel(({ isAged }) => isAged)
-    this.deadLetters.clear()
+    for (const debt of [...this.owed.values(), ...this.deadLetters.values()]) debt.isKept = false
   }
 }

@@ -1,16 +1,29 @@
 /**
  * Which messages of a topic each subscription is owed, by the manual's rules:
  *
- * 1. A subscription is owed the messages from its start on that match its filter.
- * 2. A debt ends when the message has aged, unless the topic keeps unconsumed messages for that subscription.
- * 3. Such a topic keeps what arrives without a subscription, and the backlog of the last one, until a reader consumes it.
+ * 1. A subscription is owed the messages from its start on that match its filter. The first one starts at the oldest by default.
+ * 2. Age alone ends no debt, and no dead letter. A hard limit does, and so does a shortage of space while the reader is absent.
+ * 3. A topic that keeps unconsumed messages yields only to a time to live. It also keeps what arrives without a subscription, and
+ *    the backlog of the last one, until a reader consumes it.
  * 4. A command may end a debt if its preview has counted the message.
  */
 import { assert, broken, unreachable } from '../../../../../src/base/assert.ts'
-import type { Declared, Filter, Listed, Read, Repositioned, Sent, Start, TopicEvent } from './history.ts'
+import {
+  type Declared,
+  type Filter,
+  type Listed,
+  OLDEST_IF_FIRST,
+  type Read,
+  type Repositioned,
+  type Sent,
+  type Start,
+  type TopicEvent,
+} from './history.ts'
 import { PROMISES } from './promises.ts'
-import { type Message, Subscription } from './subscription-model.ts'
+import { type Debt, type Excuse, type Message, Subscription } from './subscription-model.ts'
 
+const USUAL = 'message'
+const RESTORED = 'restored message'
 const RETAINED = 'retained message'
 const REDRIVEN = 'redriven message'
 
@@ -23,7 +36,7 @@ export class TopicModel {
   holders: readonly string[] = []
   /** Whether the broker groups were seen to agree after the topic got its holders. */
   isSettled = false
-  /** Whether rules 2 and 3 apply. */
+  /** Whether rule 3 applies. */
   keeps = false
   /** Messages wait for a first reader, but only until they have aged, because an idle lite topic ends. */
   isLite = false
@@ -31,10 +44,13 @@ export class TopicModel {
   isApart = false
   /** By broker group, the messages of each queue when it was last browsed. */
   readonly #browsed = new Map<string, readonly (readonly Message[])[]>()
+  /** The broker groups that may be short of space. */
+  readonly #short: ReadonlySet<string>
   readonly #reach: (situation: string) => void
 
-  constructor(name: string, reach: (situation: string) => void) {
+  constructor(name: string, short: ReadonlySet<string>, reach: (situation: string) => void) {
     this.name = name
+    this.#short = short
     this.#reach = reach
   }
 
@@ -53,6 +69,40 @@ export class TopicModel {
   }
 
   apply(event: TopicEvent): void {
+    this.#apply(event)
+    this.excuseLosses()
+  }
+
+  /** Applies rule 2. A broker group that does not know a reader holds nothing for it, and cannot count its loss. */
+  excuseLosses(): void {
+    for (const subscription of this.subscriptions.values()) {
+      const { owed, excused, deadLetters, excusedDeadLetters, progressing, keeps } = subscription
+      for (const [message, debt] of owed) {
+        const excuse = this.#excuseOf(message, debt, progressing.has(message.brokerGroup), keeps)
+        if (excuse === undefined && (debt.isKept || debt.isKnown || !message.isAged)) continue
+        owed.delete(message)
+        if (excuse !== undefined && debt.isKnown) excused.set(message, excuse)
+      }
+      // Nobody makes progress in dead letters.
+      for (const [message, debt] of deadLetters) {
+        const excuse = this.#excuseOf(message, debt, false, true)
+        if (excuse === undefined) continue
+        deadLetters.delete(message)
+        excusedDeadLetters.set(message, excuse)
+      }
+    }
+  }
+
+  /** A dead letter has no time to live. */
+  #excuseOf(message: Message, debt: Debt, isProgressing: boolean, keeps: boolean): Excuse | undefined {
+    if (message.isExpired && debt.situation !== REDRIVEN) return 'time to live'
+    if (debt.isKept || !message.isAged) return undefined
+    if (message.isLimited) return 'hard limit'
+    if (!keeps) return 'keeping nothing'
+    return this.#short.has(message.brokerGroup) && !isProgressing ? 'shortage of space' : undefined
+  }
+
+  #apply(event: TopicEvent): void {
     switch (event.type) {
       case 'placed':
         return void Object.assign(this, { holders: event.holders, isLite: event.isLite, isSettled: false })
@@ -64,11 +114,18 @@ export class TopicModel {
         return this.#age(this.#find(event.keys), event.announced)
       case 'expired':
         return this.#expire(this.#find(event.keys))
+      case 'limited':
+        for (const message of this.#find(event.keys)) message.isLimited = true
+        return
+      case 'absent':
+      case 'abandoned':
+        if (event.type === 'abandoned') this.of(event.group).abandoned.add(event.brokerGroup)
+        return void this.of(event.group).progressing.delete(event.brokerGroup)
       case 'purged':
         return this.#purge(event.announced, event.announcedKept)
       case 'topicDeleted':
         // The subscriptions outlive the topic, and are owed every message of the next one with its name.
-        for (const { reached } of this.subscriptions.values()) reached.clear()
+        for (const subscription of this.subscriptions.values()) subscription.forgetPlaces()
         return this.#forget(() => true)
       case 'declared':
         return this.#declare(event)
@@ -88,10 +145,11 @@ export class TopicModel {
         return this.#checkBacklog(event.group, event.brokerGroup, event.backlog)
       case 'browsed':
         return this.#checkStored(event.brokerGroup, event.queues)
-      // These are for `Refusals` and `Balances`.
+      // These are for `Refusals`, `Balances` and `Losses`.
       case 'refused':
       case 'holdNamed':
       case 'counted':
+      case 'lossesCounted':
         return
       default:
         return unreachable(event)
@@ -104,17 +162,25 @@ export class TopicModel {
     this.#forget((message) => isThere(message) && message.key >= lostFrom)
     this.loseUnsettledChanges()
     for (const subscription of this.subscriptions.values()) {
-      const { state, lagging, reached, ended } = subscription
+      const { state, lagging, owed, excused, ended } = subscription
       // Only the broker groups of a topic have its subscriptions.
       if (state === 'present' && !this.isLite && this.holders.join() === brokerGroup)
         subscription.become('unknown')
       subscription.isSettled = false
       lagging.add(brokerGroup)
-      reached.delete(brokerGroup)
+      subscription.forgetPlaces(brokerGroup)
       for (const message of ended) if (isThere(message)) ended.delete(message)
-      if (!this.keeps) subscription.cancel(isThere)
+      for (const message of excused.keys()) if (isThere(message)) excused.delete(message)
+      // The backup certainly has the subscription only if a message in it was sent after the reader had come.
+      for (const [message, debt] of owed) {
+        if (!isThere(message)) continue
+        debt.isKnown = !this.isLite && [USUAL, RESTORED].includes(debt.situation)
+        if (debt.isKnown) debt.situation = RESTORED
+        else if (!this.keeps) owed.delete(message)
+      }
       if (ended.size > 0) this.#reach('restore beside acknowledged or dropped messages')
     }
+    this.excuseLosses()
   }
 
   /** The operator has accepted the loss of the changes that only one broker group knew. */
@@ -155,6 +221,7 @@ export class TopicModel {
       }
       subscription.isSettled = true
       subscription.lagging.clear()
+      this.#copy(subscription)
     }
   }
 
@@ -163,12 +230,18 @@ export class TopicModel {
    * waiting messages, and a reader without commits may keep all.
    */
   needless(): string[] {
-    if (!this.keeps || this.subscriptions.values().some(({ hasOwnOffsets }) => hasOwnOffsets)) return []
+    if (this.isLite || this.subscriptions.values().some(({ hasOwnOffsets }) => hasOwnOffsets)) return []
     return [...this.#browsed.values()].flat().flatMap((messages) => {
-      const mayWait = messages.map(({ wait }) => wait === 'possible')
+      const mayWait = messages.map(({ wait }) => this.keeps && wait === 'possible')
       const [first, last] = [mayWait.indexOf(true), mayWait.lastIndexOf(true)]
       return messages.filter(({ isAged }, at) => isAged && (at < first || at > last)).map(({ key }) => key)
     })
+  }
+
+  /** The browsed messages that a hard limit has ended. A time to live frees messages only from the front of a queue. */
+  outlived(): string[] {
+    const isEnded = (one: Message): boolean => one.isAged && (one.isExpired || (one.isLimited && !this.keeps))
+    return [...this.#browsed.values()].flat().flatMap(([first]) => (first && isEnded(first) ? first.key : []))
   }
 
   #send({ keys, brokerGroup, lane, bodyBytes }: Sent): void {
@@ -176,36 +249,66 @@ export class TopicModel {
     const waitsAs = (this.keeps || this.isLite) && this.#hasNoReader() ? 'waiting message' : undefined
     const hasKeeper = subscriptions.some((one) => one.keeps && one.isKnownIn(brokerGroup))
     for (const key of keys) {
-      const states = { isAged: false, isExpired: false, isDelivered: false, isConsumed: false }
+      const states = {
+        isAged: false,
+        isExpired: false,
+        isLimited: false,
+        isDelivered: false,
+        isConsumed: false,
+      }
       const wait = hasKeeper ? 'impossible' : 'possible'
       const message: Message = { key, brokerGroup, lane, bodyBytes, ...states, waitsAs, wait }
       this.messages.set(key, message)
       for (const subscription of subscriptions) {
-        const { state, reached, filters, keeps, owed } = subscription
+        const { state, reached, copied, filters, keeps, owed } = subscription
         const isReached = reached.has(brokerGroup)
-        if (state !== 'present' || !(isReached || this.keeps) || !subscription.matches(message)) continue
-        const usual = isReached ? 'message' : 'message in a broker group that the reader had not reached'
+        if (state !== 'present' || (this.isLite && !isReached) || !subscription.matches(message)) continue
+        const usual = isReached ? USUAL : 'message in a broker group that the reader had not reached'
         const situation = filters.length > 1 ? 'message during a filter change' : usual
-        owed.set(message, { situation, isKept: keeps && this.keeps })
+        // A group has a position in a lite topic only from its next read on, because an idle lite topic ends.
+        const isKnown =
+          !this.isLite && subscription.isCurrentIn(brokerGroup) && (isReached || copied.has(brokerGroup))
+        owed.set(message, { situation, isKept: keeps && this.keeps, isKnown })
       }
     }
   }
 
-  #subscribe(subscription: Subscription, start: Start, missedBy: readonly string[]): void {
+  #subscribe(subscription: Subscription, stated: Start, missedBy: readonly string[]): void {
+    const isFirst = stated === OLDEST_IF_FIRST && this.#hasNoReader()
+    const start = isFirst ? '' : (stated ?? undefined)
     if (subscription.lagging.size > 0) this.#reach('subscription created again before its deletion arrived')
     subscription.become('present', missedBy)
     for (const message of this.messages.values()) {
       if (message.isExpired || message.key < (start ?? '') || !subscription.matches(message)) continue
-      const situation = message.waitsAs ?? (this.#isUnread(message) ? 'unread message of another reader' : '')
-      if (situation !== '') subscription.owed.set(message, { situation, isKept: this.keeps })
-      else if (start !== undefined && !message.isAged && !this.isLite)
-        subscription.owed.set(message, { situation: RETAINED, isKept: false })
+      const unread = this.#debtsForUnread(message)
+      const situation =
+        message.waitsAs ?? (unread.some(({ isKept }) => isKept) ? 'unread message of another reader' : '')
+      if (situation !== '') subscription.owed.set(message, { situation, isKept: this.keeps, isKnown: false })
+      else if (start !== undefined && (!message.isAged || unread.length > 0) && !this.isLite)
+        subscription.owed.set(message, { situation: RETAINED, isKept: false, isKnown: false })
+      if (!subscription.owed.has(message) || message.isAged) subscription.wanted.add(message)
+    }
+    const isRetained = ({ situation }: Debt): boolean => situation === RETAINED
+    if (
+      isFirst &&
+      subscription.owed.values().some(isRetained) &&
+      this.#select(({ isAged }) => isAged).length > 0
+    )
+      this.#reach('first subscription after a deletion by age')
+  }
+
+  /** All broker groups of the topic that have missed no change have the subscription. */
+  #copy(subscription: Subscription): void {
+    for (const holder of this.isLite ? [] : this.holders) {
+      if (subscription.isCurrentIn(holder)) subscription.copied.add(holder)
+      subscription.makeKnownIn(holder)
     }
   }
 
   #declare({ group, start, dropsEarlier, missedBy }: Declared): void {
     const subscription = this.of(group)
     this.#subscribe(subscription, start, missedBy)
+    this.#copy(subscription)
     for (const message of dropsEarlier ? this.messages.values() : [])
       if (subscription.isCurrentIn(message.brokerGroup)) subscription.ended.add(message)
   }
@@ -222,7 +325,11 @@ export class TopicModel {
     }
     if (!subscription.reached.has(brokerGroup)) subscription.isSettled = false
     subscription.reached.add(brokerGroup)
+    subscription.makeKnownIn(brokerGroup)
     if (handling === 'uncommitted') subscription.hasOwnOffsets = true
+    // A filter finishes the messages that it skips.
+    const finishes = keys.length > 0 && (handling === 'acknowledged' || handling === 'uncommitted')
+    if (finishes || !subscription.filters.includes('*')) subscription.abandoned.delete(brokerGroup)
     for (const message of this.#find(keys)) {
       this.#checkDelivery(group, message)
       subscription.delivered.add(message)
@@ -251,14 +358,18 @@ export class TopicModel {
     const { owed, ended, deadLetters, rejected, keeps, hasChangedFilter } = subscription
     const debt = owed.get(message)
     if (debt !== undefined) this.#reach(`owed ${debt.situation}`)
+    if (debt?.isKept === false && message.isAged) this.#reach(`overdue ${debt.situation}`)
     owed.delete(message)
+    subscription.excused.delete(message)
     Object.assign(message, { isConsumed: true, waitsAs: undefined })
     if (handling === 'deadLettered') rejected.add(message)
-    if (handling === 'deadLettered' && debt?.isKept === true) deadLetters.add(message)
+    if (handling === 'deadLettered' && debt !== undefined)
+      deadLetters.set(message, { situation: REDRIVEN, isKept: debt.isKept, isKnown: true })
     if (handling !== 'acknowledged' || !subscription.isCurrentIn(message.brokerGroup)) return
     // The copy of a dead letter says nothing about the original in its queue.
     if (rejected.has(message)) return
     ended.add(message)
+    subscription.progressing.add(message.brokerGroup)
     if (keeps && !hasChangedFilter && message.wait === 'possible') message.wait = 'ended'
   }
 
@@ -275,6 +386,7 @@ export class TopicModel {
     const skipped = subscription.cancel((one) => one.brokerGroup === brokerGroup && one.key < start)
     if (subscription.isKnownIn(brokerGroup)) this.#checkAnnounced(by, announced, skipped.length)
     if (by === 'replay') subscription.ended.clear()
+    subscription.abandoned.delete(brokerGroup)
     for (const message of by === 'seek' ? subscription.delivered : [])
       if (message.brokerGroup === brokerGroup)
         Object.assign(message, { isConsumed: true, waitsAs: undefined })
@@ -329,14 +441,10 @@ export class TopicModel {
       // A group's position ends with its lite topic.
       for (const { ended } of this.subscriptions.values()) ended.delete(message)
     }
-    for (const one of this.subscriptions.values()) one.cancel(({ isAged }, { isKept }) => isAged && !isKept)
   }
 
-  /** A dead letter has no time to live. */
   #expire(messages: readonly Message[]): void {
     for (const message of messages) Object.assign(message, { isExpired: true, waitsAs: undefined })
-    for (const one of this.subscriptions.values())
-      one.cancel(({ isExpired }, { situation }) => isExpired && situation !== REDRIVEN)
   }
 
   /** Dead letters stay, because they are in another topic. */
@@ -347,7 +455,7 @@ export class TopicModel {
     this.#checkAnnounced('topic purge, as unconsumed', announcedKept, kept.size)
     for (const message of this.messages.values())
       Object.assign(message, { isAged: true, isExpired: true, waitsAs: undefined })
-    for (const { owed } of this.subscriptions.values()) owed.clear()
+    for (const subscription of this.subscriptions.values()) subscription.cancel(() => true)
   }
 
   /** A redriven message is in the backlog of a retry topic. */
@@ -367,7 +475,7 @@ export class TopicModel {
       (one) =>
         one.brokerGroup === brokerGroup &&
         !stored.has(one) &&
-        (one.waitsAs !== undefined || this.#isUnread(one) || !(one.isAged || one.isExpired)),
+        (one.waitsAs !== undefined || this.#debtsForUnread(one).length > 0 || !(one.isAged || one.isExpired)),
     ).map(({ key }) => key)
     assert(missing.length === 0, PROMISES.stored, { topic: this.name, brokerGroup, missing })
     this.#browsed.set(brokerGroup, found)
@@ -377,12 +485,12 @@ export class TopicModel {
     assert((announced ?? ended) >= ended, PROMISES.announced, { topic: this.name, command, announced, ended })
   }
 
-  /** Whether the message is kept for a subscription that has certainly not passed it. An ordered one may be parked. */
-  #isUnread(message: Message): boolean {
-    if (message.isDelivered || message.lane !== '') return false
-    return this.subscriptions
-      .values()
-      .some((one) => one.isCurrentIn(message.brokerGroup) && one.owed.get(message)?.isKept === true)
+  /** The debts of the subscriptions that have certainly not passed the message. An ordered one may be parked. */
+  #debtsForUnread(message: Message): Debt[] {
+    if (message.isDelivered || message.lane !== '') return []
+    return [...this.subscriptions.values()].flatMap((one) =>
+      one.isCurrentIn(message.brokerGroup) ? (one.owed.get(message) ?? []) : [],
+    )
   }
 
   #hasNoReader(except?: Subscription): boolean {
@@ -419,9 +527,11 @@ function backlogLeftBy({ keptMessages, delivered }: Subscription): Message[] {
   )
 }
 
-function redrive({ owed, deadLetters }: Subscription): void {
-  for (const message of deadLetters) owed.set(message, { situation: REDRIVEN, isKept: true })
+function redrive({ owed, excused, deadLetters, excusedDeadLetters }: Subscription): void {
+  for (const [message, debt] of deadLetters) owed.set(message, debt)
+  for (const [message, excuse] of excusedDeadLetters) excused.set(message, excuse)
   deadLetters.clear()
+  excusedDeadLetters.clear()
 }
 
 function textOf(keeps: boolean | undefined): string {

@@ -20,7 +20,6 @@ import type { Group } from '../../member/broker-group.ts'
 import { type Backup, nameOf } from '../brokers.ts'
 import type { Filter } from '../checker/history.ts'
 import type { Scene, Topic } from '../scene.ts'
-import { startOf } from './consumers.ts'
 import type { Consumer } from './protocols.ts'
 import { isOrdered } from './senders.ts'
 
@@ -104,7 +103,7 @@ export class Commands {
     })
   }
 
-  /** `retentionMs` is longer than any retention of the log. */
+  /** `retentionMs` is longer than any retention of the log, or the size limit is out of reach. */
   async setRetention(topic: Topic, retentionMs: number): Promise<void> {
     const effect = await this.#update(topic, { retentionMs })
     topic.retentionMs = retentionMs
@@ -198,7 +197,7 @@ export class Commands {
     )
       return
     await brokers.timeBetweenSends()
-    const own = startOf(consumer)
+    const own = scene.consumers.startOf(consumer)
     const declared = {
       default: own,
       earliest: '',

@@ -1,9 +1,11 @@
 /** The consumers of all groups. They record what they get, and demand nothing. */
-import type { ListGroupsResponse } from '../../../../../src/rpc/generated/admin-types.ts'
+import { broken } from '../../../../../src/base/assert.ts'
+import { FIRST_SUBSCRIPTION_LEVEL } from '../../../../../src/broker/machine/levels.ts'
+import type { GroupDescription, ListGroupsResponse } from '../../../../../src/rpc/generated/admin-types.ts'
 import type { Group } from '../../member/broker-group.ts'
 import { HOUR_MS } from '../../settings.ts'
 import { nameOf } from '../brokers.ts'
-import type { Filter, Handling, Start } from '../checker/history.ts'
+import { type Filter, type Handling, OLDEST_IF_FIRST, type Start } from '../checker/history.ts'
 import type { Scene, Topic } from '../scene.ts'
 import { announce, type Consumer, LANES, leave, pollOf, seekToEnd, VISITS } from './protocols.ts'
 
@@ -87,6 +89,8 @@ export class Consumers {
         if (waits++ === waitsMax || subscription.filters.length > 1) break
         await (waits === 1 ? scene.rest() : scene.cluster.sleep(waits * 400))
       }
+      if (subscription.excused.keys().some(({ brokerGroup }) => brokerGroup === nameOf(at)))
+        await this.countLosses(consumer, topic, at)
     }
   }
 
@@ -98,7 +102,35 @@ export class Consumers {
     handling: Handling = 'held',
   ): void {
     const place = { topic: topic.name, group: consumer.name, brokerGroup: nameOf(at) }
-    this.#scene.record({ type: 'read', ...place, start: startOf(consumer), keys, handling })
+    this.#scene.record({ type: 'read', ...place, start: this.startOf(consumer), keys, handling })
+    if (handling === 'acknowledged' && keys.length > 0) this.#scene.calendar.progressed(place)
+  }
+
+  /** Where a subscription starts by its group's policy. Classic clients state a start, and one that pulls chooses its offsets. */
+  startOf({ start, createdKey, protocol }: Consumer): Start {
+    const isCurrent = this.#scene.brokers.all.every(
+      ({ cluster }) => cluster.levelMax >= FIRST_SUBSCRIPTION_LEVEL,
+    )
+    // The history does not show the subscriptions of short-lived groups.
+    const mayBeFirst = protocol === 'receive' && isCurrent && this.jobs.size === 0
+    return { default: mayBeFirst ? OLDEST_IF_FIRST : undefined, earliest: '', latest: createdKey }[start]
+  }
+
+  /** As `group describe`. */
+  async countLosses({ name, protocol }: Consumer, topic: Topic, at: Group): Promise<void> {
+    const request = { name, brokerGroups: [nameOf(at)] }
+    const { balance, losses } = await at.rpc<GroupDescription>('Admin', 'DescribeGroup', request)
+    const { waiting, inFlight, expired } = balance ?? broken('a group has a balance', { name })
+    const { undelivered = 0, unacknowledged = 0, deadLetters = 0 } = losses ?? {}
+    this.#scene.record({
+      type: 'lossesCounted',
+      topic: topic.name,
+      group: name,
+      brokerGroup: nameOf(at),
+      unfinished: waiting + inFlight,
+      lost: undelivered + unacknowledged + deadLetters,
+      expired: ['receive', 'pop', 'jms'].includes(protocol) ? expired : undefined,
+    })
   }
 
   setFilters({ name: group }: Consumer, { name: topic }: Topic, ...filters: Filter[]): void {
@@ -209,11 +241,6 @@ export class Consumers {
       backlog: row?.backlog ?? 0,
     })
   }
-}
-
-/** Where a subscription starts by its group's policy. */
-export function startOf({ start, createdKey }: Consumer): Start {
-  return { default: undefined, earliest: '', latest: createdKey }[start]
 }
 
 /** Each release of an application has its own clients. */

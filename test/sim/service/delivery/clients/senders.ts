@@ -35,12 +35,14 @@ export class Senders {
   /** Sends to every running broker group of a topic. In an ordered topic, each message group gets messages. */
   async fill(topic: Topic): Promise<void> {
     const scene = this.#scene
+    // A broker group that has joined no cluster reports no placement.
+    const placement = topic.placement.length > 0 ? topic.placement : topic.model.holders
     for (const at of scene.holdersOf(topic)) {
       if (!isOrdered(topic)) {
         if (at !== scene.brokers.draining) await this.send(topic, at, { count: 4 })
         continue
       }
-      for (const lane of LANES.filter((one) => ownerOf(one, topic.placement) === nameOf(at)))
+      for (const lane of LANES.filter((one) => ownerOf(one, placement) === nameOf(at)))
         await this.send(topic, at, { count: 2, lane })
     }
   }

@@ -12,16 +12,11 @@ import { DISK_BYTES } from '../../member/broker-group.ts'
 import { HOUR_MS } from '../../settings.ts'
 import { nameOf } from '../brokers.ts'
 import type { Outcome, SendOptions } from '../clients/senders.ts'
+import { BULK, BULK_BYTES } from '../floods.ts'
 import type { Episode } from '../plan.ts'
 import type { Topic } from '../scene.ts'
 import { LONG_DAYS, SIZE_LIMITS, type Weeks } from './weeks.ts'
 
-/**
- * A send that fills disks and quotas. It is no classic batch, because retention moves a staged batch that is less than a second
- * older than the floor, and these sends fill many segments in a second.
- */
-const BULK = { count: 4, bodyBytes: 16_000, protocol: 'grpc' } as const
-const BULK_BYTES = BULK.count * BULK.bodyBytes
 const PERMISSIONS = { read: 2, both: 4 }
 /** The bulk sends between two retention rounds. */
 const SENDS_PER_ROUND = 4

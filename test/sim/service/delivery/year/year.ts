@@ -15,6 +15,8 @@ const WEEKS_BEFORE_UPGRADE = 6
 export async function runYear(scene: Scene, prng: Prng): Promise<void> {
   const { cluster } = scene
   const endMs = scene.wallMs + YEAR_MS
+  // The log is always near its size limit.
+  scene.calendar.crowd(cluster.group)
   const weeks = await Weeks.open(scene, prng.split())
   if (cluster.levelMax < NEWEST_LEVEL) {
     for (let count = 0; count < WEEKS_BEFORE_UPGRADE; count++) await weeks.pass()
