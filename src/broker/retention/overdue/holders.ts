@@ -68,8 +68,8 @@ export function holdingGroups(
  * A group reads its retry topics without a subscription, so progress in any of its topics counts there. The lite topics that its
  * clients have left are one absent holder, however busy the others are.
  */
-export function subscriber(view: MachineView, group: GroupView, topic: TopicView, queue: QueueView): Holder {
-  if (view.isLiteLeft(group.id, queue.queue))
+export function subscriber(view: MachineView, group: GroupView, topic: TopicView, queue?: QueueView): Holder {
+  if (queue !== undefined && view.isLiteLeft(group.id, queue.queue))
     return { ...holderOf('subscription', group.name, topic.id), key: `lite ${topic.id} ${group.name}` }
   const own = group.subscriptions.byTopicId.get(topic.id)
   const progressedAt = (own === undefined ? group.subscriptions.all() : [own]).reduce(
