@@ -3,8 +3,7 @@ import type { TopicId } from '../../machine/commands.ts'
 import { NEVER } from '../../machine/subscription/progress.ts'
 import type { Holder } from './holders.ts'
 
-/** What one holder is owed in one queue. */
-export interface QueueShare {
+interface Owed {
   readonly holder: Holder
   /** The overdue messages, and their size. */
   readonly messages: number
@@ -13,8 +12,14 @@ export interface QueueShare {
   readonly backlogBytes: number
 }
 
+/** What one holder is owed in one queue. */
+export interface QueueShare extends Owed {
+  /** The shares with one key yield together: a holder's backlog, or else the messages that it has in flight or parked. */
+  readonly key: string
+}
+
 /** What one holder is owed in all queues. */
-export interface Holding extends QueueShare {
+export interface Holding extends Owed {
   /** The holder has made no progress for the retention time, so it yields when space is short. */
   readonly isAbsent: boolean
 }
@@ -28,6 +33,8 @@ export class OverdueAccount {
   readonly bytes: number
   /** The size of what progressing holders are owed. Only this counts toward the quota, so an absent one refuses no send. */
   readonly chargedByTopic: ReadonlyMap<TopicId, number>
+  /** The backlog of absent holders, by the key of its shares. */
+  readonly absentBytes: ReadonlyMap<string, number>
   readonly #queues: readonly (readonly QueueShare[])[]
 
   /** Rule: the shares of one queue end at the same offset, so the largest includes the others. */
@@ -35,11 +42,15 @@ export class OverdueAccount {
     this.#queues = queues
     this.absentSince = absentSince
     const isAbsent = ({ progressedAt }: Holder): boolean => progressedAt <= Math.max(NEVER, absentSince)
-    const byHolder = Map.groupBy(queues.flat(), ({ holder }) => holder.key)
+    const byHolder = Map.groupBy<string, Owed>(queues.flat(), ({ holder }) => holder.key)
     this.holdings = Array.from(byHolder.values(), (shares) => shares.reduce(sumOf))
       .map((sum) => ({ ...sum, isAbsent: isAbsent(sum.holder) }))
       .sort((one, other) => other.bytes - one.bytes)
     this.bytes = this.bytesWithout(new Set())
+    const absent = new Map<string, number>()
+    for (const { holder, key, backlogBytes } of queues.flat())
+      if (isAbsent(holder)) absent.set(key, (absent.get(key) ?? 0) + backlogBytes)
+    this.absentBytes = absent
     const charged = new Map<TopicId, number>()
     for (const shares of queues) {
       const bytes = largestBytes(shares.filter(({ holder }) => !isAbsent(holder)))
@@ -49,10 +60,10 @@ export class OverdueAccount {
     this.chargedByTopic = charged
   }
 
-  /** The size of the overdue messages that remain if these holders yield. */
+  /** The size of the overdue messages that remain if the shares with these keys yield. */
   bytesWithout(keys: ReadonlySet<string>): number {
     return this.#queues.reduce(
-      (sum, shares) => sum + largestBytes(shares.filter(({ holder }) => !keys.has(holder.key))),
+      (sum, shares) => sum + largestBytes(shares.filter(({ key }) => !keys.has(key))),
       0,
     )
   }
@@ -67,7 +78,7 @@ function largestBytes(shares: readonly QueueShare[]): number {
   return Math.round(shares.reduce((largest, { bytes }) => Math.max(largest, bytes), 0))
 }
 
-function sumOf(one: QueueShare, other: QueueShare): QueueShare {
+function sumOf(one: Owed, other: Owed): Owed {
   return {
     holder: one.holder,
     messages: one.messages + other.messages,

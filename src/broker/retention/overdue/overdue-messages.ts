@@ -20,7 +20,7 @@ import { hardLimitMs } from '../retention-kinds.ts'
 import { debtsIn, type Holder, holdingGroups, subscriber } from './holders.ts'
 import { OverdueAccount, type QueueShare } from './overdue-account.ts'
 
-/** The keys of the holders whose messages are not spared. */
+/** The keys of the shares (`QueueShare`) that are not spared. */
 export type Yielding = ReadonlySet<string>
 export const NOBODY: Yielding = new Set()
 
@@ -32,6 +32,8 @@ export interface OverdueMessagesOptions extends Pick<BrokerContext, 'view' | 're
 /** What a group has in flight or parked below the minimum of a queue. */
 interface Stranded {
   readonly holder: Holder
+  /** These messages yield apart from the backlog, so a handler at work does not lose them with it. */
+  readonly key: string
   readonly offsets: readonly QueueOffset[]
 }
 
@@ -75,7 +77,7 @@ export class OverdueMessages {
     for (const [number, groupIds] of view.strandedGroups()) {
       const queue = view.queue(number)
       if (queue === undefined) continue
-      const spared = this.#strandedIn(queue, groupIds).filter(({ holder }) => !yielding.has(holder.key))
+      const spared = this.#strandedIn(queue, groupIds).filter(({ key }) => !yielding.has(key))
       const since = this.#hardSince(queue)
       for (const offset of new Set(spared.flatMap(({ offsets }) => offsets))) {
         await reader.pace(ITEM_UNITS)
@@ -120,7 +122,7 @@ export class OverdueMessages {
     return debts.map(({ holder, start }) => {
       const messages = presentCount(queue, start, dueEnd)
       const backlogBytes = presentCount(queue, start) * messageBytes
-      return { holder, messages, bytes: messages * messageBytes, backlogBytes }
+      return { holder, key: holder.key, messages, bytes: messages * messageBytes, backlogBytes }
     })
   }
 
@@ -128,12 +130,12 @@ export class OverdueMessages {
   async #strandedShares(queue: QueueView | undefined, groupIds: readonly GroupId[]): Promise<QueueShare[]> {
     const shares: QueueShare[] = []
     if (queue === undefined) return shares
-    for (const { holder, offsets } of this.#strandedIn(queue, groupIds)) {
+    for (const { holder, key, offsets } of this.#strandedIn(queue, groupIds)) {
       const [sample] = offsets
       const pointer =
         sample === undefined ? undefined : await this.#options.reader.pointer(queue.queue, sample)
       const bytes = offsets.length * (pointer?.size ?? 0)
-      if (bytes > 0) shares.push({ holder, messages: offsets.length, bytes, backlogBytes: bytes })
+      if (bytes > 0) shares.push({ holder, key, messages: offsets.length, bytes, backlogBytes: bytes })
     }
     return shares
   }
@@ -146,10 +148,11 @@ export class OverdueMessages {
     const keepers = keeping.of(topic)?.groups ?? []
     return holdingGroups(view, keeping, topic, queue)
       .filter((group) => groupIds.includes(group.id) && !keepers.includes(group))
-      .map((group) => ({
-        holder: subscriber(view, group, topic, queue),
-        offsets: [...view.strandedIn(group.id, queue.queue, { withAcked: true })],
-      }))
+      .map((group) => {
+        const holder = subscriber(view, group, topic, queue)
+        const offsets = [...view.strandedIn(group.id, queue.queue, { withAcked: true })]
+        return { holder, key: `held ${holder.key}`, offsets }
+      })
   }
 
   /** The log time before which the queue's messages are past their hard limit; not positive without one. */

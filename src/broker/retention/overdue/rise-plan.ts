@@ -24,12 +24,12 @@ export interface RiseRequest {
   readonly budgetBytes: number
   /** False if old segments must leave the disk on time. */
   readonly mayWait: boolean
-  readonly overdue: Pick<OverdueAccount, 'holdings' | 'bytes' | 'bytesWithout'>
+  readonly overdue: Pick<OverdueAccount, 'absentBytes' | 'bytes' | 'bytesWithout'>
 }
 
 export interface RisePlan {
   readonly target: number
-  /** The keys of the holders that lose their messages from before the target. */
+  /** The keys of the shares (`QueueShare`) that lose their messages from before the target. */
   readonly yielding: ReadonlySet<string>
   /** The disk is short, and no holder can yield space. */
   readonly isExhausted: boolean
@@ -56,15 +56,12 @@ export function planRise(request: RiseRequest): RisePlan {
  * The absent holders that must yield so that the others fit `bytesMax`. A holder's whole backlog counts, because copying the
  * start of a backlog that cannot fit would only postpone its loss.
  */
-function largestAbsent({ holdings }: RiseRequest['overdue'], bytesMax: number): ReadonlySet<string> {
-  const ascending = holdings
-    .filter(({ isAbsent }) => isAbsent)
-    .sort((one, other) => one.backlogBytes - other.backlogBytes)
+function largestAbsent({ absentBytes }: RiseRequest['overdue'], bytesMax: number): ReadonlySet<string> {
   const keys = new Set<string>()
   let bytes = 0
-  for (const { holder, backlogBytes } of ascending) {
+  for (const [key, backlogBytes] of [...absentBytes].sort(([, one], [, other]) => one - other)) {
     bytes += backlogBytes
-    if (bytes > bytesMax) keys.add(holder.key)
+    if (bytes > bytesMax) keys.add(key)
   }
   return keys
 }

@@ -377,6 +377,16 @@ describe('under the size limit', () => {
     expect(world.lost('abandoned').undelivered).toBeGreaterThan(40)
   })
 
+  test('a reader that gives up its backlog keeps the message that it is working on', async () => {
+    const world = await start(LIMIT)
+    const { sim } = world
+    await sim.finish(sim.admin.createGroup(groupRequest('busy', 'earliest', 0, 9)))
+    await sim.finish(sim.receive({ group: 'busy', invisibleMs: HOUR_MS }))
+    expect(await flood(world, 20, () => world.consume())).toBe(0)
+    expect(world.lost('busy').undelivered).toBeGreaterThan(0)
+    expect(world.lost('busy').unacknowledged).toBe(0)
+  })
+
   test('a slow reader loses nothing, and its senders are refused', async () => {
     const world = await start(LIMIT)
     expect(await flood(world, 20, () => world.ackOne())).toBeGreaterThan(0)

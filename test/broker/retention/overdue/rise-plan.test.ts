@@ -6,6 +6,7 @@ import { planRise } from '../../../../src/broker/retention/overdue/rise-plan.ts'
 const ABSENT_SINCE = 100
 const share = (key, bytes, progressedAt = ABSENT_SINCE, backlogBytes = bytes) => ({
   holder: { key, topicId: 1, progressedAt },
+  key,
   messages: 1,
   bytes,
   backlogBytes,

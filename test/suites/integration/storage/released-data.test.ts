@@ -44,7 +44,7 @@ import { resumingSession } from '../../upgrade/protocols.ts'
 import { ClockedGroup, POLL } from '../clocked-group.ts'
 
 const OUTAGE_MS = 60_000
-const KEYS = { log: { segmentBytes: SEGMENT_BYTES }, retention: { hours: RETENTION_HOURS, graceHours: 0 } }
+const KEYS = { log: { segmentBytes: SEGMENT_BYTES }, retention: { hours: RETENTION_HOURS } }
 /** The level of the first release with each feature. */
 const SINCE = { spool: 8, init: 8, backupDirectory: 14, export: 15 }
 
@@ -57,7 +57,8 @@ describe.for(RELEASES)('$version at level $level', (release) => {
     const leader = await startKilled(group, expected)
     await turnLogOver(group, leader)
     const { queues } = await leader.admin.describeTopic('orders')
-    expect(queues).toMatchObject([{ minOffset: expected.orders.length }])
+    // The release's classic consumer group is still owed the messages behind its offset.
+    expect(queues).toMatchObject([{ minOffset: expected.classicOffset ?? expected.orders.length }])
     await group.grow(await group.converge())
     await checkLongLived(group, await group.converge(), expected)
     await group.converge()
