@@ -86,6 +86,26 @@ test('a declared subscription stays the first, although another group receives b
   expect(await received(sim)).toEqual(['before', 'after'])
 })
 
+test('a second subscription also skips the history of the queues that a purge found empty', async () => {
+  const { sim } = await ConsumerHarness.start()
+  const { machine, names, retention } = sim.broker
+  await sim.finish(sim.admin.createTopic('wide', 1, 2))
+  await sim.send('wide', ['purged'])
+  await sim.finish(retention.purge.run('wide'))
+  for (const body of ['a', 'b']) await sim.send('wide', [body])
+  await sim.run(10)
+  const lags = []
+  for (const group of ['first', 'second']) {
+    const topic = machine.topic('wide')
+    await sim.finish(names.declare(group, topic, {}))
+    lags.push(topic.queues.map((queue) => queueLag(machine, machine.group(group).id, queue)))
+  }
+  expect(lags).toEqual([
+    [1, 1],
+    [0, 0],
+  ])
+})
+
 test('two groups that subscribe at once are both the first', async () => {
   const { sim } = await afterPurge('default')
   const both = await sim.finish(Promise.all(['g', 'h'].map((group) => sim.receive({ group }))))
