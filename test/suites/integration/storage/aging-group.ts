@@ -278,7 +278,7 @@ export function numbered(prefix: string, count: number): string[] {
 
 function keysOf({ retentionBytes }: AgingOptions, place: MemberPlace | undefined): ConfigKeys {
   return {
-    retention: { graceHours: 0, bytes: retentionBytes },
+    retention: { bytes: retentionBytes },
     remoting: place && { listen: place.endpoint, vip: false, drainMs: 0 },
   }
 }
