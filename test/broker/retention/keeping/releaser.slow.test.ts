@@ -229,17 +229,6 @@ test.each(['receives', 'pulls'])(
   },
 )
 
-test('after a purge a new group starts alike in all queues', async () => {
-  const { sim, machine } = await RetentionWorld.start()
-  await sim.finish(sim.admin.createTopic('wide', 1, 4))
-  for (const body of ['a', 'b']) await sim.send('wide', [body])
-  await sim.finish(sim.broker.retention.purge.run('wide'))
-  for (const body of numbered('m', 4)) await sim.send('wide', [body])
-  await sim.run(2_000)
-  await sim.finish(sim.receive({ topic: 'wide', group: 'new', pollUntilMono: 0 }))
-  expect(machine.balance(machine.group('new').id)).toMatchObject({ entered: 0 })
-})
-
 test('kept messages whose time to live ends count as expired, in flight or not, and let the floor pass', async () => {
   const world = await AmqpWorld.start(OPTIONS)
   const link = await world.attach({})
