@@ -15,7 +15,7 @@ import {
   subscriptionSummary,
   type SubscriptionView,
 } from '../broker/api/catalog.ts'
-import { type Broker, subscriber } from '../broker/api/lifecycle.ts'
+import type { Broker } from '../broker/api/lifecycle.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import { FIELDS_TO_FRAME, FIELDS_TO_NUMBERS, listBytes } from '../routing/calls/sizes.ts'
@@ -173,9 +173,14 @@ export class SubscriptionAdmin {
       readers?.isForAll === true &&
       readers.forwards.length === 0 &&
       readers.groups.every(({ id }) => id === group.id)
-    const holderKey = topic && subscriber(view, group, topic).key
-    const { holdings } = this.#broker.retention.overdue.account
-    const overdue = Math.min(released, holdings.find(({ holder }) => holder.key === holderKey)?.messages ?? 0)
+    const held = this.#broker.retention.overdue.account.holdings.filter(
+      ({ holder }) =>
+        holder.kind === 'subscription' && holder.name === group.name && holder.topicId === topic?.id,
+    )
+    const overdue = Math.min(
+      released,
+      held.reduce((sum, { messages }) => sum + messages, 0),
+    )
     return {
       subscription: { ...summary, inUse },
       released,

@@ -47,6 +47,21 @@ test('the lag tile, the chart and the list of groups show the same reading', asy
   await page.unrouteAll({ behavior: 'wait' })
 })
 
+test('a holder of overdue messages is shown with its remedy, and its name stays text', async () => {
+  const page = await app.open('#/')
+  const holders = [{ kind: 'mqttSession', name: '<b>lamp</b>', messages: 2, bytes: 2048, isAbsent: true }]
+  await page.route('**/api/view/cluster-status', async (route) => {
+    const reply = await (await route.fetch()).json()
+    for (const { status } of reply.groups[0].members)
+      status.retention.overdue = { bytes: 2048, holderCount: 1, holders }
+    await route.fulfill({ json: reply })
+  })
+  expect(await page.getByRole('table', { name: 'Overdue messages' }).innerText()).toMatch(
+    /MQTT session <b>lamp<\/b>[^]*mqtt session delete '<b>lamp<\/b>'/,
+  )
+  await page.unrouteAll({ behavior: 'wait' })
+})
+
 test('a time label at the end of the axis fits into the chart', async () => {
   const page = await app.open('#/')
   await page.route('**/api/view/cluster-history', async (route) => {

@@ -38,7 +38,7 @@ const BUGS: readonly Bug[] = [
     'broker/retention/floor/message-mover.ts',
     'trims a queue of young messages instead of moving a due message in it',
     'if (pointer !== undefined && (await this.#move(place, pointer))) count++',
-    `await this.#log.propose(encodeCommand({ type: 'trim', queues: [{ queue: place.queue, minOffset: place.offset + 1 }] }))`,
+    `await this.#log.propose(encodeCommand({ type: 'trim', queues: [{ queue: place.queue, minOffset: (place.offset + 1) as typeof place.offset }] }))`,
   ],
   [
     'broker/machine/rows/load-rows.ts',
