@@ -6,6 +6,7 @@ import { DAY_MS } from '../../../../src/base/units.ts'
 import { DISK_BYTES, type Group } from '../member/broker-group.ts'
 import { HOUR_MS, LOG_SHAPE } from '../settings.ts'
 import { nameOf } from './brokers.ts'
+import { PROMISES } from './checker/promises.ts'
 import type { GroupSettings } from './clients/commands.ts'
 import type { PollOptions } from './clients/consumers.ts'
 import type { Consumer } from './clients/protocols.ts'
@@ -77,7 +78,7 @@ async function longAbsence(story: Story, prng: Prng): Promise<void> {
 /** A hard limit ends the overdue messages of a reader that is away, with those that it holds. Younger ones stay. */
 async function hardLimit(story: Story, prng: Prng): Promise<void> {
   const { scene, topic, at } = story
-  const { calendar, checker, commands } = scene
+  const { calendar, commands } = scene
   const limit = prng.pick(['topic retention', 'time to live', 'retention.hoursMax'] as const)
   const reader = await story.addReader('reader')
   const limitMs = HOURS_MAX * HOUR_MS
@@ -94,8 +95,8 @@ async function hardLimit(story: Story, prng: Prng): Promise<void> {
   await story.mayChangeLeader()
   await scene.expire()
   await scene.browse(topic, at)
-  const [outlived] = checker.outlived()
-  assert(outlived === undefined, outlived ?? '', { limit })
+  const outlived = topic.model.outlived()
+  assert(outlived.length === 0, PROMISES.limited, { limit, outlived })
   await story.drain(reader)
   scene.reach(`hard limit: ${limit}`)
   await at.cluster.operator.set('retention.hoursMax', undefined)

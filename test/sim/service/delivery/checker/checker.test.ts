@@ -722,6 +722,12 @@ describe('liveness', () => {
     ['no other overdue message', '', overdue],
     ['no kept message', '', [read('a'), sent('m2'), aged('m2'), limited('m2')]],
   ])('a hard limit must delete %s', (_, keys, events) => {
-    expect(keysIn(judge([...events, browsed('m2')]).outlived())).toBe(keys)
+    expect(
+      keysIn(
+        judge([...events, browsed('m2')])
+          .topic(topic)
+          .outlived(),
+      ),
+    ).toBe(keys)
   })
 })

@@ -82,13 +82,6 @@ export class Checker {
     )
   }
 
-  /** The deletions by a hard limit that were outstanding when each topic was last browsed. Consumers need not have caught up. */
-  outlived(): string[] {
-    return [...this.#topics.values()].flatMap((topic) =>
-      topic.outlived().map((key) => `${PROMISES.limited}: ${key} of ${topic.name}`),
-    )
-  }
-
   /** The refusals that have not ended, provided that no message waits for a first reader any more. */
   unresumed(): string[] {
     return this.refusing.map(({ topic, brokerGroup }) => `${PROMISES.resumed}: ${topic} in ${brokerGroup}`)

@@ -238,7 +238,7 @@ export class TopicModel {
     })
   }
 
-  /** The browsed messages that a hard limit has ended. A time to live frees messages only from the front of a queue. */
+  /** The first browsed message of each queue, if a hard limit has ended it. A time to live frees messages only from the front. */
   outlived(): string[] {
     const isEnded = (one: Message): boolean => one.isAged && (one.isExpired || (one.isLimited && !this.keeps))
     return [...this.#browsed.values()].flat().flatMap(([first]) => (first && isEnded(first) ? first.key : []))

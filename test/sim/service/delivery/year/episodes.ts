@@ -78,6 +78,8 @@ async function purgedStart(weeks: Weeks): Promise<void> {
   const { commands } = weeks.scene
   for (const keeps of [false, true]) {
     const topic = await commands.createTopic(`purged-${keeps}`, { keeps, queueCount: 4 })
+    // The first subscription starts at the oldest message in any case.
+    if (!keeps) await weeks.addGroup(topic, 'latest')
     for (const queueId of [0, 2]) await weeks.send(topic, { queueId })
     await commands.purge(topic)
     await sendToAllQueues(weeks, topic)
