@@ -34,12 +34,10 @@ export const DELIVERY_MUTANTS: readonly Mutant[] = [
       'Math.max(owedFrom, 0 * hardEnd)',
     ],
   ]),
+  ...mutantsOf('broker/retention/overdue/overdue-account.ts', 'keeping', [
+    ['lets a progressing holder yield', 'if (isAbsent(holder)) absent.set(', 'absent.set('],
+  ]),
   ...mutantsOf('broker/retention/overdue/rise-plan.ts', 'keeping', [
-    [
-      'lets a progressing holder yield',
-      '.filter(({ isAbsent }) => isAbsent)',
-      '.filter(({ bytes }) => bytes > 0)',
-    ],
     ['lets no holder yield', 'if (bytes > bytesMax)', 'if (bytes < 0 * bytesMax)'],
   ]),
   ...mutantsOf('broker/retention/overdue/holders.ts', 'keeping', [
