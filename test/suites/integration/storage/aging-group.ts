@@ -278,7 +278,8 @@ export function numbered(prefix: string, count: number): string[] {
 
 function keysOf({ retentionBytes }: AgingOptions, place: MemberPlace | undefined): ConfigKeys {
   return {
-    retention: { bytes: retentionBytes },
+    // A released member would take the steps of its clock for outages, and suspend its retention.
+    retention: { graceHours: 0, bytes: retentionBytes },
     remoting: place && { listen: place.endpoint, vip: false, drainMs: 0 },
   }
 }
