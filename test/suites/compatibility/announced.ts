@@ -8,6 +8,27 @@ export interface Announced extends Difference {
 
 export const ANNOUNCED: readonly Announced[] = [
   {
+    observation: 'configuration: YAML with every key > values > retention > graceHours',
+    older: 0,
+    newer: '<absent>',
+    changelog: 'The grace period after an outage is gone',
+  },
+  ...(
+    [
+      [
+        'cli: status --wait degraded > json > 0 > groups > 0 > members > 0 > retention > graceRemainingMs',
+        '<number>',
+      ],
+      ['metrics: rocketmq_dledger_given_up_messages_total', { labels: {}, type: 'counter' }],
+      ['metrics: rocketmq_dledger_retention_grace_remaining_seconds', { labels: {}, type: 'gauge' }],
+    ] as const
+  ).map(([observation, older]) => ({
+    observation,
+    older,
+    newer: '<absent>',
+    changelog: 'one counter has every loss',
+  })),
+  {
     observation: 'configuration: broker.conf with aclEnable=true > result',
     older: 'exit code 0',
     newer: 'exit code 78',
