@@ -268,7 +268,9 @@ export class Retention extends LeaderJob {
         this.#isExhausted = plan.isExhausted
         // The log is not retained for a lagging member beyond the hard limit.
         const floorMin = config.hoursMax === undefined ? rising : plan.byAge
-        const position = this.limit.sparingLagging(plan.target, floorMin) as LogPosition
+        // Expired segments that stay for overdue messages count toward `retention.awayBytes`.
+        const floorMax = this.limit.sparingLagging(Math.max(plan.target, plan.byAge), floorMin)
+        const position = Math.min(plan.target, floorMax) as LogPosition
         if (position <= floor) return { target: floor }
         const { yielding } = plan
         const mark = await this.#markAt(position)

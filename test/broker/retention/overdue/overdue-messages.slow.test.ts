@@ -309,6 +309,16 @@ describe('when the disk is short', () => {
     expect(await world.consume()).toHaveLength(25)
   })
 
+  test('a member that is down does not delay the yielding', async () => {
+    const world = await start({ awayBytes: 2 * SEGMENT_BYTES }, { diskReserveBytes: RESERVE_BYTES })
+    vi.spyOn(world.sim.broker.log.retained, 'sharedEnd', 'get').mockReturnValue(0)
+    await world.postLarge(32)
+    await world.turnOver()
+    world.shrinkDisk()
+    await world.sim.run(3_000, 250)
+    expect([world.machine.floor, world.lost().undelivered]).toEqual([SEGMENT_BYTES, 8])
+  })
+
   test('polling is not progress', async () => {
     const world = await startOnDisk({ attemptsMax: 99 })
     await world.postLarge(32)
