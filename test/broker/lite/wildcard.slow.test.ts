@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { LITE_CHECK_MS, LITE_EMPTY_MS } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import type { GroupRequest } from '../../../src/broker/catalog/catalog-admin.ts'
@@ -326,4 +326,15 @@ test('a group that became a wildcard group keeps its limit and its messages over
   expect([held.map(bodyText), await later.take('two')]).toEqual([['a1'], []])
   await later.ack(held)
   expect([await later.take('two'), later.sim.broker.machine.faults()]).toEqual([['b1'], []])
+})
+
+test('an abandoned group holds old lite topics only until their number is short', async () => {
+  const world = await start({}, { ...LONG_TICKS, retention: { hours: 0.1, awayBytes: 0 } })
+  await bind(world)
+  await world.send('a', ['a1'])
+  await world.sim.run(2 * LITE_EMPTY_MS, 10_000)
+  expect(world.liteTopics).toEqual(['a'])
+  vi.spyOn(world.sim.broker.machine, 'isNearLiteLimit').mockReturnValue(true)
+  await world.sim.run(2 * LITE_EMPTY_MS, 10_000)
+  expect([world.liteTopics, world.sim.admin.describeGroup('g').losses.undelivered]).toEqual([[], 1])
 })

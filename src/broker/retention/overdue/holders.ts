@@ -51,17 +51,14 @@ export function debtsIn(view: MachineView, keeping: Keeping, queue: QueueView, e
     .filter(({ start }) => start < end)
 }
 
-/** The groups that hold a queue's messages. Lite topics that clients have left yield once their number is short. */
-export function holdingGroups(
-  view: MachineView,
-  keeping: Keeping,
-  topic: TopicView,
-  queue: QueueView,
-): GroupView[] {
-  return keeping.groupsOf(topic).filter((group) => {
-    if (view.isLiteLeft(group.id, queue.queue)) return !view.isNearLiteLimit(topic.id)
-    return !isBroadcasting(group) || group.subscriptions.byTopicId.get(topic.id)?.fields.isLasting !== false
-  })
+/** The groups that hold a topic's messages. */
+export function holdingGroups(keeping: Keeping, topic: TopicView): GroupView[] {
+  return keeping
+    .groupsOf(topic)
+    .filter(
+      (group) =>
+        !isBroadcasting(group) || group.subscriptions.byTopicId.get(topic.id)?.fields.isLasting !== false,
+    )
 }
 
 /**
@@ -80,7 +77,7 @@ export function subscriber(view: MachineView, group: GroupView, topic: TopicView
 }
 
 function topicDebts(view: MachineView, keeping: Keeping, topic: TopicView, queue: QueueView): Debt[] {
-  const groups = holdingGroups(view, keeping, topic, queue)
+  const groups = holdingGroups(keeping, topic)
   const forwards = [...view.forwards()].filter(({ from }) => from === topic.id)
   const debts = owedIn(view, { topic, groups, forwards, isForAll: false }, queue).positions.map(
     ({ group, forward, start }) => ({

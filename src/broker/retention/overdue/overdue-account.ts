@@ -41,23 +41,26 @@ export class OverdueAccount {
   constructor(queues: readonly (readonly QueueShare[])[], absentSince: number) {
     this.#queues = queues
     this.absentSince = absentSince
-    const isAbsent = ({ progressedAt }: Holder): boolean => progressedAt <= Math.max(NEVER, absentSince)
     const byHolder = Map.groupBy<string, Owed>(queues.flat(), ({ holder }) => holder.key)
     this.holdings = Array.from(byHolder.values(), (shares) => shares.reduce(sumOf))
-      .map((sum) => ({ ...sum, isAbsent: isAbsent(sum.holder) }))
+      .map((sum) => ({ ...sum, isAbsent: this.isAbsent(sum.holder) }))
       .sort((one, other) => other.bytes - one.bytes)
     this.bytes = this.bytesWithout(new Set())
     const absent = new Map<string, number>()
     for (const { holder, key, backlogBytes } of queues.flat())
-      if (isAbsent(holder)) absent.set(key, (absent.get(key) ?? 0) + backlogBytes)
+      if (this.isAbsent(holder)) absent.set(key, (absent.get(key) ?? 0) + backlogBytes)
     this.absentBytes = absent
     const charged = new Map<TopicId, number>()
     for (const shares of queues) {
-      const bytes = largestBytes(shares.filter(({ holder }) => !isAbsent(holder)))
+      const bytes = largestBytes(shares.filter(({ holder }) => !this.isAbsent(holder)))
       const topicId = shares[0]?.holder.topicId
       if (bytes > 0 && topicId !== undefined) charged.set(topicId, (charged.get(topicId) ?? 0) + bytes)
     }
     this.chargedByTopic = charged
+  }
+
+  isAbsent({ progressedAt }: Holder): boolean {
+    return progressedAt <= Math.max(NEVER, this.absentSince)
   }
 
   /** The size of the overdue messages that remain if the shares with these keys yield. */

@@ -1,7 +1,7 @@
 /**
  * The leader's view of *overdue* messages: those that the retention of the log would delete, but that a holder (`holders.ts`) is
  * still owed. Trims spare them, and a rising floor moves them, exactly as it does kept messages. Unlike those, they end at
- * a hard limit, and when their holder yields (`rise-plan.ts`).
+ * a hard limit, and when their holder yields (`rise-plan.ts`, `topic-limits.ts`).
  *
  * The account follows from the trims that were held back, so consumers that keep up cost no measurement and no log entry.
  */
@@ -19,6 +19,7 @@ import { QueueScans } from '../keeping/queue-scans.ts'
 import { hardLimitMs } from '../retention-kinds.ts'
 import { debtsIn, type Holder, holdingGroups, subscriber } from './holders.ts'
 import { OverdueAccount, type QueueShare } from './overdue-account.ts'
+import { isNearLiteLimit, isNearStoredQuota } from './topic-limits.ts'
 
 /** The keys of the shares (`QueueShare`) that are not spared. */
 export type Yielding = ReadonlySet<string>
@@ -57,8 +58,11 @@ export class OverdueMessages {
     yielding: Yielding,
   ): Promise<Pick<TrimmedQueue, 'minOffset' | 'ended'>> {
     const { view, reader } = this.#options
+    const isShort = isNearLiteLimit(view, queue) || isNearStoredQuota(view, queue)
+    const yields = (holder: Holder): boolean =>
+      yielding.has(holder.key) || (isShort && this.account.isAbsent(holder))
     const owedFrom = debtsIn(view, this.#keeping(), queue, dueEnd).reduce<number>(
-      (first, { holder, start }) => (yielding.has(holder.key) ? first : Math.min(first, start)),
+      (first, { holder, start }) => (yields(holder) ? first : Math.min(first, start)),
       dueEnd,
     )
     if (owedFrom === dueEnd) return { minOffset: dueEnd }
@@ -77,7 +81,10 @@ export class OverdueMessages {
     for (const [number, groupIds] of view.strandedGroups()) {
       const queue = view.queue(number)
       if (queue === undefined) continue
-      const spared = this.#strandedIn(queue, groupIds).filter(({ key }) => !yielding.has(key))
+      const isShort = isNearLiteLimit(view, queue)
+      const spared = this.#strandedIn(queue, groupIds).filter(
+        ({ holder, key }) => !yielding.has(key) && !(isShort && this.account.isAbsent(holder)),
+      )
       const since = this.#hardSince(queue)
       for (const offset of new Set(spared.flatMap(({ offsets }) => offsets))) {
         await reader.pace(ITEM_UNITS)
@@ -146,7 +153,7 @@ export class OverdueMessages {
     const [topic, keeping] = [view.topicById(queue.topicId), this.#keeping()]
     if (topic === undefined) return []
     const keepers = keeping.of(topic)?.groups ?? []
-    return holdingGroups(view, keeping, topic, queue)
+    return holdingGroups(keeping, topic)
       .filter((group) => groupIds.includes(group.id) && !keepers.includes(group))
       .map((group) => {
         const holder = subscriber(view, group, topic, queue)

@@ -1,6 +1,7 @@
 /** Age deletes only what nobody is owed. A holder loses messages at a hard limit, or if it is absent and space is short. */
 import { describe, expect, test, vi } from 'vitest'
 import { HOUR_MS } from '../../../../src/base/units.ts'
+import { SettingsOperations } from '../../../../src/broker/settings/settings-operations.ts'
 import { setKeeping } from '../../../../src/broker/subscription/declare-subscription.ts'
 import { groupRequest, half, LONG_TICKS, message, requestKey } from '../../../support/simulated/sim-broker.ts'
 import { ALL_MESSAGES } from '../../../../src/broker/filter/tag-filter.ts'
@@ -361,6 +362,25 @@ describe('when the disk is short', () => {
     expect(world.holdings()).toEqual([['subscription', 'g', 32, false]])
     expect(await world.consume()).toHaveLength(32)
   })
+})
+
+test.each([
+  ['an absent reader yields near', 8.5, false, 8],
+  ['an absent reader loses nothing well below', 10, false, 0],
+  ['a progressing reader loses nothing near', 8.5, true, 0],
+])("%s its topic's quota of stored bytes", async (_, quotaMessages, isProgressing, lost) => {
+  const world = await start()
+  const { sim } = world
+  await world.postLarge(8)
+  await world.age()
+  await world.post(['young'])
+  if (isProgressing) await world.ackOne()
+  const value = Math.round((quotaMessages - Number(isProgressing)) * LARGE_BYTES)
+  const quota = [{ scope: 'topic', name: 't', key: 'quota.storedBytes', value }] as const
+  await sim.finish(new SettingsOperations(sim.broker).change(requestKey(), quota, true))
+  await world.pass(25_000)
+  expect(world.lost().undelivered).toBe(lost)
+  expect(await world.consume()).toContain('young')
 })
 
 describe('under the size limit', () => {
