@@ -35,9 +35,7 @@ export const DELIVERY_MUTANTS: readonly Mutant[] = [
     ],
   ]),
   ...mutantsOf('broker/retention/overdue/overdue-account.ts', 'keeping', [
-    ['lets a progressing holder yield', 'if (this.isAbsent(holder)) absent.set(', 'absent.set('],
-  ]),
-  ...mutantsOf('broker/retention/overdue/rise-plan.ts', 'keeping', [
+    ['lets a progressing holder yield', '=> this.isAbsent(holder))', '=> holder.progressedAt >= 0)'],
     ['lets no holder yield', 'if (bytes > bytesMax)', 'if (bytes < 0 * bytesMax)'],
   ]),
   ...mutantsOf('broker/retention/overdue/holders.ts', 'keeping', [

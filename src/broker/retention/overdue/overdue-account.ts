@@ -33,8 +33,8 @@ export class OverdueAccount {
   readonly bytes: number
   /** The size of what progressing holders are owed. Only this counts toward the quota, so an absent one refuses no send. */
   readonly chargedByTopic: ReadonlyMap<TopicId, number>
-  /** The backlog of absent holders, by the key of its shares. */
-  readonly absentBytes: ReadonlyMap<string, number>
+  /** The size of the backlogs of absent holders, counted as in `bytes`. */
+  readonly absentBytes: number
   readonly #queues: readonly (readonly QueueShare[])[]
 
   /** Rule: the shares of one queue end at the same offset, so the largest includes the others. */
@@ -46,10 +46,12 @@ export class OverdueAccount {
       .map((sum) => ({ ...sum, isAbsent: this.isAbsent(sum.holder) }))
       .sort((one, other) => other.bytes - one.bytes)
     this.bytes = this.bytesWithout(new Set())
-    const absent = new Map<string, number>()
-    for (const { holder, key, backlogBytes } of queues.flat())
-      if (this.isAbsent(holder)) absent.set(key, (absent.get(key) ?? 0) + backlogBytes)
-    this.absentBytes = absent
+    this.absentBytes = queues.reduce(
+      (sum, shares) =>
+        sum +
+        this.#absentAmong(shares).reduce((largest, { backlogBytes }) => Math.max(largest, backlogBytes), 0),
+      0,
+    )
     const charged = new Map<TopicId, number>()
     for (const shares of queues) {
       const bytes = largestBytes(shares.filter(({ holder }) => !this.isAbsent(holder)))
@@ -71,9 +73,44 @@ export class OverdueAccount {
     )
   }
 
+  /**
+   * The keys of the absent holders' shares that must yield so that the others fit `bytesMax`. A holder's whole backlog counts,
+   * because copying the start of a backlog that cannot fit would only postpone its loss.
+   */
+  largestAbsent(bytesMax: number): ReadonlySet<string> {
+    const keys = new Set<string>()
+    if (this.absentBytes <= bytesMax) return keys
+    const absent = this.#queues.flatMap((shares, at) =>
+      this.#absentAmong(shares).map(({ key, backlogBytes }) => ({ key, at, backlogBytes })),
+    )
+    const backlogs = Array.from(
+      Map.groupBy(absent, ({ key }) => key),
+      ([key, parts]) => ({
+        key,
+        parts,
+        size: parts.reduce((sum, { backlogBytes }) => sum + backlogBytes, 0),
+      }),
+    )
+    const largestByQueue = new Map<number, number>()
+    let bytes = 0
+    for (const { key, parts } of backlogs.sort((one, other) => one.size - other.size)) {
+      for (const { at, backlogBytes } of parts) {
+        const counted = largestByQueue.get(at) ?? 0
+        bytes += Math.max(0, backlogBytes - counted)
+        largestByQueue.set(at, Math.max(backlogBytes, counted))
+      }
+      if (bytes > bytesMax) keys.add(key)
+    }
+    return keys
+  }
+
   /** The progressing holder that is owed the most in a topic. */
   slowestIn(topicId: TopicId): Holder | undefined {
     return this.holdings.find(({ holder, isAbsent }) => !isAbsent && holder.topicId === topicId)?.holder
+  }
+
+  #absentAmong(shares: readonly QueueShare[]): QueueShare[] {
+    return shares.filter(({ holder }) => this.isAbsent(holder))
   }
 }
 

@@ -24,7 +24,7 @@ export interface RiseRequest {
   readonly budgetBytes: number
   /** False if old segments must leave the disk on time. */
   readonly mayWait: boolean
-  readonly overdue: Pick<OverdueAccount, 'absentBytes' | 'bytes' | 'bytesWithout'>
+  readonly overdue: Pick<OverdueAccount, 'bytes' | 'bytesWithout' | 'largestAbsent'>
 }
 
 export interface RisePlan {
@@ -42,7 +42,7 @@ export function planRise(request: RiseRequest): RisePlan {
   const pays = (copiedBytes: number): boolean => !mayWait || byAge - floor >= ratio * copiedBytes
   const aged = pays(overdue.bytes) ? byAge : floor
   const sparedBytes = isShort ? SPARED_SEGMENT_SHARE * segmentBytes : bySize > aged ? budgetBytes : Infinity
-  const yielding = largestAbsent(overdue, sparedBytes)
+  const yielding = overdue.largestAbsent(sparedBytes)
   if (yielding.size === 0) return { target: Math.max(aged, bySize), yielding, isExhausted: isShort }
   const copiedBytes = overdue.bytesWithout(yielding)
   // The oldest messages are given up first, and no more of them than the disk needs.
@@ -50,18 +50,4 @@ export function planRise(request: RiseRequest): RisePlan {
   const forDisk = isShort && pays(copiedBytes) ? Math.min(byAge, floor + segments * segmentBytes) : floor
   const target = Math.max(bySize, mayWait ? forDisk : byAge)
   return { target, yielding, isExhausted: isShort && target === floor }
-}
-
-/**
- * The absent holders that must yield so that the others fit `bytesMax`. A holder's whole backlog counts, because copying the
- * start of a backlog that cannot fit would only postpone its loss.
- */
-function largestAbsent({ absentBytes }: RiseRequest['overdue'], bytesMax: number): ReadonlySet<string> {
-  const keys = new Set<string>()
-  let bytes = 0
-  for (const [key, backlogBytes] of [...absentBytes].sort(([, one], [, other]) => one - other)) {
-    bytes += backlogBytes
-    if (bytes > bytesMax) keys.add(key)
-  }
-  return keys
 }

@@ -40,9 +40,8 @@ export function overdueStatus({
 
 /** The quota, which also counts the overdue messages of progressing holders, has its warning in `count-limits.ts`. */
 export function overdueWarnings({ retention, groupSpace, diskGuard, log }: Broker): Problem[] {
-  const { holdings, chargedByTopic } = retention.overdue.account
+  const { absentBytes, chargedByTopic } = retention.overdue.account
   const { segmentBytes } = log.retained.span
-  const absentBytes = holdings.reduce((sum, one) => sum + (one.isAbsent ? one.backlogBytes : 0), 0)
   const loss = `absent holders of overdue messages then lose the oldest of their ${bytesText(Math.round(absentBytes))}`
   const warning = (text: string, space: string): Problem[] => [
     { code: 'overdue-space', text: `${text}: let the holders catch up, release their messages, or ${space}` },

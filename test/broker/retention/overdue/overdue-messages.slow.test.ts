@@ -407,6 +407,26 @@ describe('under the size limit', () => {
     expect(world.lost('abandoned').undelivered).toBeGreaterThan(40)
   })
 
+  test("many absent readers of the same messages do not displace another reader's", async () => {
+    const world = await start(LIMIT)
+    const { sim } = world
+    await sim.finish(sim.admin.createTopic('other', 1, 1))
+    await world.consume({ group: 'alone', topic: 'other' })
+    for (const group of numbered('absent', 4)) {
+      await sim.finish(sim.admin.createGroup(groupRequest(group, 'latest', 0, 9)))
+      await world.consume({ group })
+    }
+    await world.postLarge(5)
+    await world.consume()
+    await world.postLarge(6, 'other')
+    for (let round = 0; round < 10; round++) {
+      await world.postLarge(4, 'fill')
+      await sim.run(10_000, 1_000)
+    }
+    expect(world.machine.floor).toBeGreaterThan(SEGMENT_BYTES)
+    expect(await world.consume({ group: 'alone', topic: 'other' })).toHaveLength(6)
+  })
+
   test('a reader that gives up its backlog keeps the message that it is working on', async () => {
     const world = await start(LIMIT)
     const { sim } = world
