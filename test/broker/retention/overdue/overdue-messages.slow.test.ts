@@ -186,7 +186,7 @@ describe('while there is room', () => {
     await world.consume()
     await world.turnOver()
     expect(world.machine.floor).toBe(SEGMENT_BYTES)
-    expect(world.holdings().sort()).toEqual([
+    expect(world.holdings().sort(([one], [other]) => one.localeCompare(other))).toEqual([
       ['mqttSession', 'device', 5, true],
       ['mqttShare', 'pool', 5, true],
     ])
