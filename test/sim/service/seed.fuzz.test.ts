@@ -87,6 +87,8 @@ test('a few seeds pass, and together commit every kind of command', async () => 
     // Only a successor cluster records forks, and these seeds found none. The delivery ring ends stranded messages, and the sites ring resends.
     ...[...KIND_NAMES.values()]
       .filter((kind) => !['setForks', 'endStranded', 'resend', 'noteRecalls'].includes(kind))
+      // Only an outage at an earlier format level causes this one.
+      .filter((kind) => kind !== 'setGrace')
       .filter((kind) => ![...LEDGER_RING_KINDS, ...DELIVERY_RING_KINDS].includes(kind)),
     ...MQTT_PARTS.map((part) => `MQTT ${part}`),
     ...AMQP_PARTS.map((part) => `AMQP ${part}`),

@@ -121,13 +121,18 @@ export class Clients {
     const limits = { retentionMs: hours * HOUR_MS, ...size }
     const rules = { ...limits, clockErrorMs: CLOCK_ERROR_MS, judgedMin: 100 }
     const history = { messages, subscriptions, deliveries, removals }
-    const expiredByGroup = new Map(
-      subscriptions.map((one) => [
-        one.group,
-        checkConservation({ ...history, subscriptions: [one] }, rules).expired,
-      ]),
-    )
-    return { ...checkConservation(history, rules), expiredByGroup }
+    // Age alone excuses only the losses of a broadcasting group, which holds nothing.
+    const byGroup = subscribers.map((consumer) => {
+      const { name, protocol } = consumer.plan
+      const ownRules = protocol === 'broadcasting' ? rules : { ...rules, retentionMs: Infinity }
+      const own = subscriptions.filter(({ group }) => group === name)
+      return { name, ...checkConservation({ ...history, subscriptions: own }, ownRules) }
+    })
+    return {
+      ...checkConservation(history, rules),
+      lost: byGroup.flatMap(({ lost }) => lost),
+      expiredByGroup: new Map(byGroup.map(({ name, expired }) => [name, expired])),
+    }
   }
 
   /** Each topic has one producer, whose keys ascend. */
@@ -188,7 +193,7 @@ export class Clients {
     const fromMs = topic === RECREATED_TOPIC.name ? this.recreatedMs : 0
     // A group's failed messages are accounted for only when its dead letters have been read, in the last drain.
     const reader = this.#consumers.find((other) => other.plan.deadLettersOf === group)
-    // Each group has its own share of the move budget, and only a flood of its dead letters exceeds it.
+    // Small holders are spared under the size limit, so only a flood of dead letters must yield.
     const isFlooded = topic === POISON_TOPIC.name && faults.has('deadLetterFlood')
     // Messages of a lite topic are not parked: they stay in their queue and expire with it. The same applies to a group
     // with lanes that switches protocols, because it rewinds to its oldest unacknowledged message.
