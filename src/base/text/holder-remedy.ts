@@ -23,13 +23,13 @@ export function remedyFor({ kind, name: given, topic: givenTopic, jmsSubscriptio
     case 'subscription':
       if (givenTopic?.startsWith('%RETRY%') !== true && jmsSubscriptionId !== undefined)
         return {
-          text: 'start its consumers, or delete the subscription',
+          text: 'let its consumers catch up, or delete the subscription',
           command: `amqp subscription delete ${jmsSubscriptionId}`,
         }
       if (givenTopic?.startsWith('%RETRY%') === true || isJmsGroup(given ?? ''))
-        return { text: 'start its consumers, or purge the messages', command: `topic purge ${topic}` }
+        return { text: 'let its consumers catch up, or purge the messages', command: `topic purge ${topic}` }
       return {
-        text: 'start its consumers, set it to keep nothing with "subscription update --no-keep-unconsumed", or delete it',
+        text: 'let its consumers catch up, set it to keep nothing with "subscription update --no-keep-unconsumed", or delete it',
         command: `subscription delete ${name} ${topic}`,
       }
     case 'deadLetters':

@@ -10,36 +10,33 @@ import { PHRASES } from '../../base/health/event-phrases.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { BrokerContext } from '../context.ts'
 import type { RetentionConfig } from '../../config/config.ts'
-import { ABSENCE_MS_MIN, RETENTION_CHECK_MS } from '../../base/limits.ts'
+import { RETENTION_CHECK_MS } from '../../base/limits.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
-import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { endGrace, recordRetentionKinds, UnreadableSearch } from './legacy.ts'
-import { timesOf } from '../machine/codec/entry-codec.ts'
 import type { SubscriptionSync } from '../subscription/subscription-sync.ts'
 import type { SubscriptionUses } from '../subscription/subscription-uses.ts'
 import { Compaction } from './floor/compaction.ts'
 import { type Expiry, FloorRaiser } from './floor/floor-raiser.ts'
-import type { DiskRoom } from './space/group-disk-space.ts'
 import type { IsBarred } from '../machine/retention/keeping.ts'
 import { KeptBytes } from './keeping/kept-bytes.ts'
 import { KeptMessages } from './keeping/kept-messages.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { GroupId, QueueNumber, TopicId, Trim } from '../machine/commands.ts'
 import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
-import type { MachineView } from '../machine/machine-view.ts'
 import type { TransactionView } from '../machine/view.ts'
-import { positionByTime } from '../query/position-by-time.ts'
 import { LogLimit, type LogLimitOptions } from './space/log-limit.ts'
 import { PageMerger } from './floor/page-merger.ts'
-import { type FloorMark, QueueTrimmer } from './floor/queue-trimmer.ts'
+import { agedMark, markAt } from './floor/floor-marks.ts'
+import { QueueTrimmer } from './floor/queue-trimmer.ts'
+import { RisePlanner, type RisePlannerOptions } from './floor/rise-planner.ts'
 import { SegmentCloser } from './segment-closer.ts'
 import { TopicPurge } from './topic-purge.ts'
 import { OverdueMessages } from './overdue/overdue-messages.ts'
 import { endedTransactions, overdueTransactions, rollBackEnded } from './overdue/parked-transactions.ts'
-import { planRise, type RisePlan, SPARED_SEGMENT_SHARE } from './overdue/rise-plan.ts'
+import { SPARED_SEGMENT_SHARE } from './overdue/rise-plan.ts'
 import { type PinMover, pinMovers } from './floor/pin-movers.ts'
-import { releaseConsumed } from './keeping/releaser.ts'
-import { isBestEffort, rulesOf } from './retention-kinds.ts'
+import { proposeEnds, releaseConsumed } from './keeping/releaser.ts'
+import { rulesOf } from './retention-kinds.ts'
 import type { RefusedOwner } from './keeping/retained-budget.ts'
 import { sharedPauseMs } from '../shared-rounds.ts'
 
@@ -53,20 +50,11 @@ const AGED_SLACK_MS_MAX = 600_000
 
 export interface RetentionOptions
   extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now' | 'logger'>,
-    Pick<LogLimitOptions, 'directory' | 'copies'> {
-  readonly config: RetentionConfig
-  readonly retained: RetainedLog
+    Pick<LogLimitOptions, 'directory' | 'copies'>,
+    RisePlannerOptions {
   readonly ledgers: PinMover
-  readonly timeWithLeader: () => number
   /** Called after the floor has risen, to resume work that waited for it. */
   readonly passed: () => void
-  readonly room: () => Promise<DiskRoom>
-  /** False while sends are refused for lack of disk space. */
-  readonly hasSpace: () => boolean
-  /** As in `GroupDiskSpace`. */
-  readonly missingBytes: () => number
-  /** The size of the log's disk. */
-  readonly diskBytes: () => number
   readonly isBarred: IsBarred
   readonly uses: SubscriptionUses
   readonly sync: SubscriptionSync
@@ -96,14 +84,15 @@ export class Retention extends LeaderJob {
   readonly #options: RetentionOptions
   readonly #raiser: FloorRaiser
   readonly #trimmer: QueueTrimmer
+  readonly #planner: RisePlanner
   readonly #closer: SegmentCloser
   /** Held by each step of a round, a purge or a compaction. */
   readonly #steps = new Mutex()
   #isCatchingUp = false
   /** The start of the retention time when `#trimAged` last ran. */
   #agedSince = 0
-  /** The position before which `overdue` knows the messages that are due, and the settings for which it does. */
-  #surveyed = { position: 0, rules: '' }
+  /** The settings under which `overdue` has learned which messages are due. */
+  #rules = ''
   /** As in the latest `RisePlan`. */
   #isExhausted = false
   readonly #unreadable = new UnreadableSearch()
@@ -132,10 +121,12 @@ export class Retention extends LeaderJob {
       failed: (error) => this.health.failed(error),
     })
     this.limit = new LogLimit(options, this.keptBytes)
+    this.#planner = new RisePlanner({ ...options, limit: this.limit, overdue, trimmer: this.#trimmer })
     this.#raiser = new FloorRaiser({
       ...options,
       kept,
       overdue,
+      endPastHardLimit: () => this.#endStranded(),
       exclusively,
       movers: pinMovers(options, options.ledgers),
     })
@@ -185,9 +176,9 @@ export class Retention extends LeaderJob {
 
   /** Call it after each measurement of the disk. Overdue messages must yield before a fast sender has used the headroom. */
   diskChecked(): void {
-    const { retained, missingBytes } = this.#options
+    const { retained, spareBytes } = this.#options
     const isLarge = this.overdue.account.bytes > SPARED_SEGMENT_SHARE * retained.span.segmentBytes
-    if (isLarge && this.#isExhausted !== missingBytes() > 0) this.poke()
+    if (isLarge && this.#isExhausted !== spareBytes() < 0) this.poke()
   }
 
   /** Whether the disk is short although no holder can yield, and a topic's progressing holders take at least a segment. */
@@ -215,13 +206,14 @@ export class Retention extends LeaderJob {
     const other = this.under({ config, now: () => now })
     const floor = view.floors.position
     await other.keptBytes.measure()
-    const { target, yielding } = await other.#planRise(floor)
+    const { target, yielding } = await other.#planner.plan(floor)
     const bytes = retained.bytesBetween(Math.max(floor, retained.span.start), target)
     const [trimmer, since] = [other.#trimmer, other.#since]
     let trims: Trim['queues'] = []
-    if (bytes > 0) trims = await trimmer.plan(await this.#markAt(target), yielding)
-    else if (this.#hasCompacted) trims = await trimmer.planCompacted(await this.#markAt(floor), since)
-    const aged = await this.#agedMark(since)
+    if (bytes > 0) trims = await trimmer.plan(await markAt(this.#options, target), yielding)
+    else if (this.#hasCompacted)
+      trims = await trimmer.planCompacted(await markAt(this.#options, floor), since)
+    const aged = await agedMark(this.#options, this.#raiser.start, since)
     if (aged !== undefined) trims = [...trims, ...(await trimmer.plan(aged))]
     const ascending = trims.toSorted((one, next) => one.minOffset - next.minOffset)
     const [minOffsets, gapEnds] = [new Map<QueueNumber, number>(), new Map<QueueNumber, number>()]
@@ -232,7 +224,7 @@ export class Retention extends LeaderJob {
 
   /** Measures the kept and the overdue messages as a round would. It changes nothing in the log. */
   async survey(): Promise<void> {
-    await this.#planRise(this.#options.view.floors.position)
+    await this.#planner.plan(this.#options.view.floors.position)
     await this.keptBytes.measure()
   }
 
@@ -249,9 +241,11 @@ export class Retention extends LeaderJob {
     } finally {
       // Messages expire even while the floor cannot rise, which reduces the copies that have no room.
       await this.#steps.run(async () => {
-        if (this.#hasCompacted) await this.#trimmer.trimCompacted(await this.#markAt(view.compactedTo), since)
+        if (this.#hasCompacted)
+          await this.#trimmer.trimCompacted(await markAt(this.#options, view.compactedTo), since)
         await this.#trimAged(since)
         await this.#trimmer.trimTopics(now())
+        await this.#endStranded()
         await this.#trimmer.dropPages()
       })
     }
@@ -264,16 +258,11 @@ export class Retention extends LeaderJob {
     const { target, expiry } = await this.#steps.run(
       async (): Promise<{ target: LogPosition; expiry?: Expiry }> => {
         const { position: floor, rising } = view.floors
-        const plan = await this.#planRise(rising)
-        this.#isExhausted = plan.isExhausted
-        // The log is not retained for a lagging member beyond the hard limit.
-        const floorMin = config.hoursMax === undefined ? rising : plan.byAge
-        // Expired segments that stay for overdue messages count toward `retention.awayBytes`.
-        const floorMax = this.limit.sparingLagging(Math.max(plan.target, plan.byAge), floorMin)
-        const position = Math.min(plan.target, floorMax) as LogPosition
+        if (this.#rules !== rulesOf(config)) this.#forgetOverdue()
+        const { position, yielding, isExhausted } = await this.#planner.plan(rising)
+        this.#isExhausted = isExhausted
         if (position <= floor) return { target: floor }
-        const { yielding } = plan
-        const mark = await this.#markAt(position)
+        const mark = await markAt(this.#options, position)
         if (view.isCompacting && position > rising) await this.#trimmer.trim(mark, yielding)
         return view.isCompacting ? { target: rising } : { target: position, expiry: { mark, yielding } }
       },
@@ -281,48 +270,9 @@ export class Retention extends LeaderJob {
     await this.#raiser.raise(target, expiry)
   }
 
-  /** Ignores lagging members. */
-  async #planRise(rising: LogPosition): Promise<RisePlan & { readonly byAge: number }> {
-    const { config, retained } = this.#options
-    const { start, segmentBytes } = retained.span
-    const floor = Math.max(rising, start)
-    const bySize = this.limit.target(floor)
-    const byAge = await this.#targetByAge(floor)
-    const due = Math.max(byAge, bySize)
-    if (this.#surveyed.rules !== rulesOf(config)) this.#forgetOverdue()
-    // What a compaction has moved is not due, although it entered its queue before the floor.
-    if (due > this.#surveyed.position && (due > floor || this.#options.view.compactedTo !== floor)) {
-      await this.#trimmer.plan(await this.#markAt(due))
-      this.#surveyed.position = due
-    }
-    const overdue = await this.overdue.measure(await this.#absentSince(due))
-    const limits = { missingBytes: await this.#missingBytes(), budgetBytes: this.limit.budgetBytes }
-    const mayWait = config.hoursMax === undefined
-    return { ...planRise({ floor, byAge, bySize, segmentBytes, ...limits, mayWait, overdue }), byAge }
-  }
-
-  /**
-   * A size limit can make the log shorter than the retention time. The age of the log counts then, or an abandoned reader would
-   * stop the senders for the rest of the retention time.
-   */
-  async #absentSince(due: number): Promise<number> {
-    const { config, now, timeWithLeader } = this.#options
-    const stamp = config.bytes === undefined ? undefined : await this.#stampFrom(due)
-    const logAgeMs = stamp === undefined ? Infinity : Math.max(ABSENCE_MS_MIN, now() - stamp)
-    return timeWithLeader() - Math.min(this.#retentionMs, logAgeMs)
-  }
-
-  /** Measured anew, and without the segments that wait for their deletion, so that no holder yields twice for one shortage. */
-  async #missingBytes(): Promise<number> {
-    const { view, retained, missingBytes, room } = this.#options
-    if (this.overdue.account.bytes === 0 || missingBytes() === 0) return 0
-    await room()
-    return Math.max(0, missingBytes() - Math.max(0, view.floors.position - retained.span.start))
-  }
-
   #forgetOverdue(): void {
-    this.overdue.clear()
-    this.#surveyed = { position: 0, rules: rulesOf(this.#options.config) }
+    this.#planner.clear()
+    this.#rules = rulesOf(this.#options.config)
     this.#agedSince = 0
     this.#isExhausted = false
   }
@@ -337,32 +287,19 @@ export class Retention extends LeaderJob {
     }
   }
 
+  /** A trim leaves the messages that are in flight or parked, but a hard limit ends them too. */
+  async #endStranded(): Promise<void> {
+    for await (const { queue, offsets } of this.overdue.pastHardLimit())
+      await proposeEnds(this.#options.log, 'lost', queue, offsets)
+  }
+
   /** Trims the expired messages of segments that stay, such as the newest one, which a quiet group never fills. */
   async #trimAged(since: Millis): Promise<void> {
     const slackMs = Math.min(AGED_SLACK_MS_MAX, this.#retentionMs * AGED_SLACK_SHARE)
     if (Math.abs(since - this.#agedSince) < slackMs) return
-    const mark = await this.#agedMark(since)
+    const mark = await agedMark(this.#options, this.#raiser.start, since)
     if (mark !== undefined) await this.#trimmer.trim(mark)
     this.#agedSince = since
-  }
-
-  /** The end of the entries from before `since`; `undefined` if there is none above the floor. */
-  async #agedMark(since: Millis): Promise<FloorMark | undefined> {
-    const { retained } = this.#options
-    const start = this.#raiser.start as LogPosition
-    const inLast = await positionByTime((position) => retained.bodiesFrom(position), start, since)
-    const last = inLast > start ? await retained.bodyAround(inLast) : undefined
-    if (last === undefined) return undefined
-    const position = (last.position + last.body.byteLength) as LogPosition
-    const { setBackMs } = this.#options.view
-    const stampMs = await earliestStamp(retained.bodiesFrom(position), { now: since, setBackMs })
-    return { position, stampMs: millis(Math.min(since, stampMs)), isByAge: true }
-  }
-
-  async #markAt(at: number): Promise<FloorMark> {
-    const { retained, view } = this.#options
-    const position = at as LogPosition
-    return { position, stampMs: await earliestStamp(retained.bodiesFrom(position), view) }
   }
 
   /** The floor last rose by a compaction. What that moved is older than the whole log, so the next rise expires it. */
@@ -399,56 +336,4 @@ export class Retention extends LeaderJob {
   get #since(): Millis {
     return millis(Math.max(0, this.#options.now() - this.#retentionMs))
   }
-
-  /** The longest best-effort retention of a topic with messages, and at least the retention of the log. */
-  get #bestEffortMs(): number {
-    const { view, config } = this.#options
-    let longestMs = this.#retentionMs
-    for (const topic of config.hoursMax === undefined ? view.topics() : [])
-      if (isBestEffort(topic) && topic.retentionMs > longestMs && view.storedBytes(topic.id) > 0)
-        longestMs = topic.retentionMs
-    return longestMs
-  }
-
-  /** The start of the first segment that the retention time retains. The newest segment is always retained. */
-  async #targetByAge(floor: number): Promise<number> {
-    const { retained, now, config, hasSpace, diskBytes } = this.#options
-    const { end, segmentBytes } = retained.span
-    const newest = retained.appliedEnd - segmentBytes
-    // Segments wait for a best-effort retention while there is room. `#trimAged` expires the other topics on time.
-    const roomBytes = hasSpace() ? (config.bytes ?? diskBytes() / 2) : 0
-    const bestEffortMs = this.#bestEffortMs
-    const exceedsRetention = async (position: number): Promise<boolean> => {
-      const stamp = await this.#stampFrom(position + segmentBytes)
-      const retentionMs = end - position <= roomBytes ? bestEffortMs : this.#retentionMs
-      return stamp !== undefined && now() - stamp >= retentionMs
-    }
-    let target = floor
-    while (target < newest && (await exceedsRetention(target))) target += segmentBytes
-    return target
-  }
-
-  /** The log time of the first timestamped entry at or after a position. All earlier entries are at least as old. */
-  async #stampFrom(position: number): Promise<Millis | undefined> {
-    for await (const body of this.#options.retained.bodiesFrom(position as LogPosition)) {
-      const stamp = timesOf(body)?.stampMs
-      if (stamp !== undefined) return stamp
-    }
-    return undefined
-  }
-}
-
-/**
- * A lower bound on the stamps in `bodies`, the entries from some position to the end of the log. Stamps are not
- * monotonic where log time was set back.
- */
-async function earliestStamp(
-  bodies: AsyncIterable<Uint8Array>,
-  view: Pick<MachineView, 'now' | 'setBackMs'>,
-): Promise<Millis> {
-  for await (const body of bodies) {
-    const times = timesOf(body)
-    if (times !== undefined) return millis(Math.max(0, times.stampMs - (view.setBackMs - times.setBackMs)))
-  }
-  return view.now
 }

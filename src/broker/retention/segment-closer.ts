@@ -2,7 +2,7 @@
  * Closes the newest segment on the leader under `retention.hoursMax`, so that retention can delete it although a quiet
  * group never fills it. The closing entry starts the next segment, and the skipped positions take no space.
  *
- * A segment is deleted `retention.hours` after the next one starts. Data thus leaves the disks at most `hoursMax` plus the
+ * A segment is deleted at most `hoursMax` after the next one starts. Data thus leaves the disks at most `hoursMax` plus the
  * open time after it was written. A segment that holds only the commands of retention stays open, so an idle group comes to rest.
  */
 import type { LogPosition } from '../../base/brand.ts'

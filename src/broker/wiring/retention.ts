@@ -59,7 +59,7 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
       isBarred: (user, topic) => options.host.isBarred(user, topic),
       diskBytes: () => parts.diskGuard.totalBytes,
       hasSpace: () => groupSpace.hasSpace,
-      missingBytes: () => groupSpace.missingBytes,
+      spareBytes: () => groupSpace.spareBytes,
     }),
   )
   parts.diskGuard.onChecked(() => retention.diskChecked())

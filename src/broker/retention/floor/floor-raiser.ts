@@ -35,6 +35,8 @@ export interface FloorRaiserOptions extends LiveDataOptions {
   readonly logger: Logger
   readonly kept: KeptMessages
   readonly overdue: OverdueMessages
+  /** Ends the messages in flight or parked that are past a hard limit, so that no copy of them is made. */
+  readonly endPastHardLimit: () => Promise<void>
   readonly movers: Readonly<Record<PinName, PinMover>>
   readonly room: () => Promise<DiskRoom>
   /** Runs work while nothing else moves messages or the floor. */
@@ -211,6 +213,7 @@ export class FloorRaiser {
   async #finishWithOwed(end: LogPosition, mover: MessageMover, expiry: Expiry): Promise<void> {
     // Whatever the trims have spared is moved, even if the reason for sparing it has ended since.
     while ((await mover.moveAll(this.live.queued(() => end))) > 0);
+    await this.#options.endPastHardLimit()
     await mover.moveAll(this.#stranded(expiry))
     await endExpiredStranded(this.#options)
     await proposeUntilFinished(this.#options.log, floorAt(this.#options, end))

@@ -105,13 +105,20 @@ export async function endExpiredStranded({ log, kept }: ReleaserOptions): Promis
         place.offset,
       )
   }
-  for (const [reason, byQueue] of byReason) {
-    for (const [queue, all] of byQueue) {
-      for (let at = 0; at < all.length; at += OFFSETS_PER_END) {
-        const offsets = all.slice(at, at + OFFSETS_PER_END)
-        await log.propose(encodeCommand({ type: 'endStranded', reason, queue, offsets }))
-      }
-    }
+  for (const [reason, byQueue] of byReason)
+    for (const [queue, offsets] of byQueue) await proposeEnds(log, reason, queue, offsets)
+}
+
+/** Ends messages below the minimum of their queue, for every group that holds them. */
+export async function proposeEnds(
+  log: ReleaserOptions['log'],
+  reason: UnconsumedEnd,
+  queue: QueueNumber,
+  all: readonly QueueOffset[],
+): Promise<void> {
+  for (let at = 0; at < all.length; at += OFFSETS_PER_END) {
+    const offsets = all.slice(at, at + OFFSETS_PER_END)
+    await log.propose(encodeCommand({ type: 'endStranded', reason, queue, offsets }))
   }
 }
 

@@ -11,6 +11,7 @@ import { ITEM_UNITS } from '../../../base/scheduler.ts'
 import type { RetentionConfig } from '../../../config/config.ts'
 import type { BrokerContext } from '../../context.ts'
 import type { GroupId, QueueNumber, QueuePlace } from '../../machine/commands.ts'
+import { NO_TOPIC } from '../../machine/queue/light-queues.ts'
 import { type IsBarred, Keeping } from '../../machine/retention/keeping.ts'
 import type { TrimmedQueue } from '../../machine/retention/release-commands.ts'
 import type { QueueView } from '../../machine/view.ts'
@@ -85,12 +86,36 @@ export class OverdueMessages {
       const spared = this.#strandedIn(queue, groupIds).filter(
         ({ holder, key }) => !yielding.has(key) && !(isShort && this.account.isAbsent(holder)),
       )
-      const since = this.#hardSince(queue)
       for (const offset of new Set(spared.flatMap(({ offsets }) => offsets))) {
         await reader.pace(ITEM_UNITS)
-        if (since <= 0 || ((await entryTimeOf(reader, number, offset)) ?? 0) >= since)
-          yield { queue: number, offset }
+        yield { queue: number, offset }
       }
+    }
+  }
+
+  /** For each queue, the messages below its minimum that are past their hard limit, unless the topic keeps them. */
+  async *pastHardLimit(): AsyncGenerator<{
+    readonly queue: QueueNumber
+    readonly offsets: readonly QueueOffset[]
+  }> {
+    const { view, reader } = this.#options
+    for (const [number, groupIds] of view.strandedGroups()) {
+      const queue = view.queue(number)
+      const topic = view.topicById(queue?.topicId ?? NO_TOPIC)
+      if (queue === undefined || topic === undefined) continue
+      const since = this.#hardSince(queue)
+      if (since <= 0 || this.#keeping().of(topic) !== undefined) continue
+      const held = new Set(groupIds.flatMap((id) => [...view.strandedIn(id, number, { withAcked: true })]))
+      const offsets: QueueOffset[] = []
+      for (const offset of [...held].sort((one, other) => one - other)) {
+        await reader.pace(ITEM_UNITS)
+        // A message that cannot be read is left to the floor, which counts it.
+        const enteredAt = await entryTimeOf(reader, number, offset)
+        if (enteredAt === undefined) continue
+        if (enteredAt >= since) break
+        offsets.push(offset)
+      }
+      if (offsets.length > 0) yield { queue: number, offsets }
     }
   }
 

@@ -9,21 +9,27 @@ import type { OverdueAccount } from './overdue-account.ts'
 /** A rise by age waits until it deletes this multiple of what it copies. When the disk is short, a small gain is enough. */
 const DELETED_PER_COPIED = 2
 const DELETED_PER_COPIED_IF_SHORT = 9 / 8
+/**
+ * It also waits while the copies would take more than this share of the room that the rise leaves. A copy lies in a young
+ * segment, so its space would not return when its holder yields.
+ */
+const COPIED_ROOM_SHARE = 1 / 8
 /** When the disk is short, absent holders keep this share of a segment together, because less would free nothing. */
 export const SPARED_SEGMENT_SHARE = 1 / 8
 
 export interface RiseRequest {
   readonly floor: number
-  /** The floors that the retention time and the size limit ask for. Both start a segment, and are at least `floor`. */
+  /** The floors that `retention.hours`, `hoursMax` and `bytes` ask for. Rule: floor <= byHardLimit <= byAge, and floor <= bySize. */
   readonly byAge: number
+  readonly byHardLimit: number
   readonly bySize: number
   readonly segmentBytes: number
-  /** The space that the fullest disk lacks; 0 unless it is short. */
-  readonly missingBytes: number
+  /** The size of the segments before `byAge`. */
+  readonly agedBytes: number
+  /** What the fullest disk can take before it is short; negative if it is. */
+  readonly spareBytes: number
   /** What absent holders may keep together under the size limit. */
   readonly budgetBytes: number
-  /** False if old segments must leave the disk on time. */
-  readonly mayWait: boolean
   readonly overdue: Pick<OverdueAccount, 'bytes' | 'bytesWithout' | 'largestAbsent'>
 }
 
@@ -36,18 +42,23 @@ export interface RisePlan {
 }
 
 export function planRise(request: RiseRequest): RisePlan {
-  const { floor, byAge, bySize, segmentBytes, missingBytes, budgetBytes, mayWait, overdue } = request
-  const isShort = missingBytes > 0
-  const ratio = isShort ? DELETED_PER_COPIED_IF_SHORT : DELETED_PER_COPIED
-  const pays = (copiedBytes: number): boolean => !mayWait || byAge - floor >= ratio * copiedBytes
-  const aged = pays(overdue.bytes) ? byAge : floor
-  const sparedBytes = isShort ? SPARED_SEGMENT_SHARE * segmentBytes : bySize > aged ? budgetBytes : Infinity
-  const yielding = overdue.largestAbsent(sparedBytes)
+  const { floor, byAge, byHardLimit, bySize, segmentBytes, agedBytes, spareBytes, budgetBytes, overdue } =
+    request
+  const isShort = spareBytes < 0
+  const smallBytes = SPARED_SEGMENT_SHARE * segmentBytes
+  const copiedBytesMax = isShort
+    ? agedBytes / DELETED_PER_COPIED_IF_SHORT
+    : Math.min(
+        agedBytes / DELETED_PER_COPIED,
+        Math.max(smallBytes, COPIED_ROOM_SHARE * (spareBytes + agedBytes)),
+      )
+  const aged = overdue.bytes <= copiedBytesMax ? byAge : byHardLimit
+  const yielding = overdue.largestAbsent(isShort ? smallBytes : bySize > aged ? budgetBytes : Infinity)
   if (yielding.size === 0) return { target: Math.max(aged, bySize), yielding, isExhausted: isShort }
   const copiedBytes = overdue.bytesWithout(yielding)
   // The oldest messages are given up first, and no more of them than the disk needs.
-  const segments = Math.ceil(Math.max(missingBytes + copiedBytes, ratio * copiedBytes) / segmentBytes)
-  const forDisk = isShort && pays(copiedBytes) ? Math.min(byAge, floor + segments * segmentBytes) : floor
-  const target = Math.max(bySize, mayWait ? forDisk : byAge)
+  const neededBytes = Math.max(copiedBytes - spareBytes, DELETED_PER_COPIED_IF_SHORT * copiedBytes)
+  const forDisk = Math.min(byAge, floor + Math.ceil(neededBytes / segmentBytes) * segmentBytes)
+  const target = Math.max(bySize, byHardLimit, isShort && copiedBytes <= copiedBytesMax ? forDisk : floor)
   return { target, yielding, isExhausted: isShort && target === floor }
 }

@@ -185,15 +185,7 @@ export class GroupDiskSpace {
     return this.#voterSpaces.every((space) => hasShare(space, SURPLUS_SHARE))
   }
 
-  /**
-   * What the fullest of these disks lacks for not being short; 0 if none is. The segments below a peer's floor count as free.
-   * Absent readers yield before sends are refused.
-   */
-  get missingBytes(): number {
-    return Math.max(0, -this.spareBytes)
-  }
-
-  /** What the fullest of these disks can take before it is short; negative if it is. */
+  /** What the fullest of these disks can take before it is short; negative if it is. The segments below a peer's floor count as free. */
   get spareBytes(): number {
     const headroomBytes = HEADROOM_SHARE * this.#options.own.space.totalBytes
     const spare = this.#voterSpaces.map(({ freeBytes, reserveBytes, log }) => {

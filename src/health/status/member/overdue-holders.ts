@@ -42,7 +42,7 @@ export function overdueStatus({
 export function overdueWarnings({ retention, groupSpace, diskGuard, log }: Broker): Problem[] {
   const { absentBytes, chargedByTopic } = retention.overdue.account
   const { segmentBytes } = log.retained.span
-  const loss = `absent holders of overdue messages then lose the oldest of their ${bytesText(Math.round(absentBytes))}`
+  const loss = `absent holders of overdue messages then lose the oldest part of their backlog of ${bytesText(Math.round(absentBytes))}`
   const warning = (text: string, space: string): Problem[] => [
     { code: 'overdue-space', text: `${text}: let the holders catch up, release their messages, or ${space}` },
   ]

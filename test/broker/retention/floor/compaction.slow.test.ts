@@ -9,7 +9,7 @@ import {
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_TRANSACTION,
 } from '../../../../src/broker/machine/catalog/topics.ts'
-import { parseTransactionId } from '../../../../src/broker/machine/index.ts'
+import { encodeCommand, parseTransactionId } from '../../../../src/broker/machine/index.ts'
 import {
   encodeAppend,
   encodeAppendBody,
@@ -133,9 +133,8 @@ async function populate(sim: SimBroker): Promise<(after: SimBroker) => Promise<v
   const held = await sim.finish(sim.receive({ messagesMax: 2, invisibleMs: HOUR_MS }))
   await park(sim)
   // The messages of the lane stay only because their group holds them.
-  await sim.finish(
-    sim.admin.updateTopic({ name: 'fifo', queueCount: 0, permission: 0, retentionMs: MINUTE_MS }),
-  )
+  const [lane] = sim.broker.machine.topic('fifo').queues
+  await sim.finish(log.propose(encodeCommand({ type: 'trim', queues: [{ queue: lane, minOffset: 3 }] })))
   const now = sim.broker.now()
   await send(sim, delayed('later', 'due', now + 1_000), delayed('later', 'pending', now + 10 * MINUTE_MS))
   const [open] = await sim.finish(operations.send(half('half', 'open', HOUR_MS)))

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { HOUR_MS } from '../../../../src/base/units.ts'
 import { SettingsOperations } from '../../../../src/broker/settings/settings-operations.ts'
+import { previewKeeping } from '../../../../src/broker/settings/keeping-preview.ts'
 import { setKeeping } from '../../../../src/broker/subscription/declare-subscription.ts'
 import { groupRequest, half, LONG_TICKS, message, requestKey } from '../../../support/simulated/sim-broker.ts'
 import { ALL_MESSAGES } from '../../../../src/broker/filter/tag-filter.ts'
@@ -193,6 +194,21 @@ describe('while there is room', () => {
     expect([await mqtt.read(own.feed), mqtt.mqtt.counters.fields.lost]).toEqual([FEW, 0])
   })
 
+  test('a backlog of many pages is measured exactly, and forgotten with the leadership', async () => {
+    const world = await start()
+    const bodies = numbered('m', 17_000)
+    for (let at = 0; at < bodies.length; at += 1_000) await world.post(bodies.slice(at, at + 1_000))
+    const { retention } = world.sim.broker
+    retention.stop()
+    await world.age()
+    for (let round = 0; round < 2; round++) await world.sim.finish(retention.deleteExpired())
+    expect(retention.overdue.account.bytes).toBe(
+      bodies.reduce((sum, body) => sum + message('t', body).bytes, 0),
+    )
+    retention.stop()
+    expect(retention.overdue.account.bytes).toBe(0)
+  })
+
   test('a parked transaction stays', async () => {
     const world = await parked()
     await world.turnOver()
@@ -250,6 +266,15 @@ describe('a hard limit', () => {
     await world.turnOver()
     expect(world.lost()).toMatchObject({ undelivered: 3, unacknowledged: 2 })
     expect(await world.consume()).toEqual(['young'])
+  })
+
+  test("a topic's retention ends a message in flight although no segment is deleted", async () => {
+    const world = await start({ hours: 72 })
+    await world.sim.finish(world.sim.admin.updateTopic({ name: 't', retentionMs: RETENTION_MS }))
+    await world.post(['old'])
+    await world.sim.finish(world.sim.receive())
+    await world.age()
+    expect([await world.consume(), world.lost().unacknowledged]).toEqual([[], 1])
   })
 
   test('a time to live ends the front of a backlog, which is no loss', async () => {
@@ -319,6 +344,24 @@ describe('when the disk is short', () => {
     await world.sim.run(3_000, 250)
     expect([world.machine.floor, world.lost().undelivered]).toEqual([SEGMENT_BYTES, 8])
   })
+
+  test.each([{}, { hoursMax: 72 }])(
+    'an absent reader with a third of the traffic yields to a burst (%j)',
+    async (retention) => {
+      const world = await start(retention, { diskReserveBytes: RESERVE_BYTES })
+      world.sim.disk.capacityBytes = 24 * SEGMENT_BYTES
+      for (let round = 0; round < 32; round++) {
+        await world.postLarge(1)
+        await world.postLarge(2, 'fill')
+      }
+      await world.turnOver()
+      for (let round = 0; round < 36; round++) {
+        await world.postLarge(4, 'fill')
+        await world.sim.run(2_000, 500)
+      }
+      expect(world.lost().undelivered).toBeGreaterThan(0)
+    },
+  )
 
   test('polling is not progress', async () => {
     const world = await startOnDisk({ attemptsMax: 99 })
@@ -443,6 +486,25 @@ describe('under the size limit', () => {
     expect(world.lost().undelivered).toBe(0)
     expect(world.sim.broker.retention.limit.logBytes).toBeLessThan(2 * LIMIT.bytes)
     await world.post(['other'], 'fill')
+  })
+
+  test("the preview of a lower limit names the topic that a slow reader's backlog would close", async () => {
+    const world = await start({ hours: 72 })
+    await world.postLarge(48)
+    const { retention } = world.sim.broker.settings
+    const effects = await world.sim.finish(
+      previewKeeping(world.sim.broker, { ...retention, bytes: 2 * SEGMENT_BYTES }),
+    )
+    expect(effects).toMatchObject([{ topic: 't', overrunBytes: expect.toSatisfy((bytes) => bytes > 0) }])
+  })
+
+  test('the retries of a slow reader are never refused', async () => {
+    const world = await start(LIMIT)
+    const { room, retention } = world.sim.broker
+    vi.spyOn(retention.keptBytes, 'byTopic', 'get').mockReturnValue(new Map([[1, 1]]))
+    vi.spyOn(retention, 'fillsDisk').mockReturnValue(true)
+    const refusals = ['t', '%RETRY%g'].map((name) => room.tryKeep({ id: 1, name, retentionMs: 0 }, 1)?.code)
+    expect(refusals).toEqual(['LIMIT_REACHED', undefined])
   })
 
   test('a reader that has stopped yields after an hour, although the retention time is longer', async () => {

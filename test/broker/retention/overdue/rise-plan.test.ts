@@ -19,26 +19,28 @@ function plan(shares, changes = {}) {
     shares.map((one) => [one]),
     ABSENT_SINCE,
   )
-  const log = { floor: 800, byAge: 1_600, bySize: 800, segmentBytes: 80 }
+  const log = { floor: 800, byAge: 1_600, byHardLimit: 800, agedBytes: 800, bySize: 800, segmentBytes: 80 }
   const { target, yielding, isExhausted } = planRise({
     ...log,
-    missingBytes: 0,
+    spareBytes: 9_000,
     budgetBytes: 500,
-    mayWait: true,
     overdue,
     ...changes,
   })
   return [target, [...yielding].sort().join(), isExhausted]
 }
 
-const SHORT = { missingBytes: 81 }
+const SHORT = { spareBytes: -81 }
 
 test.each([
   ['passes what is half free', [share('a', 400)], {}, [1_600, '', false]],
+  ['copies an eighth of the room', [share('a', 150)], { spareBytes: 400 }, [1_600, '', false]],
+  ['waits for more than an eighth of the room', [share('a', 151)], { spareBytes: 400 }, [800, '', false]],
+  ['waits only up to the hard limit', [share('a', 800)], { byHardLimit: 960 }, [960, '', false]],
   ['waits for more than half', [share('a', 401)], {}, [800, '', false]],
-  ['never waits under a hard limit', [share('a', 800)], { mayWait: false }, [1_600, '', false]],
+  ['never waits under a hard limit', [share('a', 800)], { byHardLimit: 1_600 }, [1_600, '', false]],
   ['frees only what the disk lacks', [share('a', 800)], SHORT, [960, 'a', false]],
-  ['frees no young segment', [share('a', 800)], { missingBytes: 9_000 }, [1_600, 'a', false]],
+  ['frees no young segment', [share('a', 800)], { spareBytes: -9_000 }, [1_600, 'a', false]],
   ['spares an eighth of a segment', [share('a', 4), share('b', 6), share('c', 7)], SHORT, [960, 'c', false]],
   [
     'adds the copies to what the disk lacks',
@@ -49,7 +51,7 @@ test.each([
   [
     'gains an eighth of the copies',
     [share('a', 99), progressing('b', 650)],
-    { missingBytes: 1 },
+    { spareBytes: -1 },
     [1_600, 'a', false],
   ],
   ['copies for a small gain on a short disk', [progressing('a', 700)], SHORT, [1_600, '', true]],
@@ -62,7 +64,7 @@ test.each([
   [
     'passes all old segments under a hard limit',
     [share('a', 800)],
-    { ...SHORT, mayWait: false },
+    { ...SHORT, byHardLimit: 1_600 },
     [1_600, 'a', false],
   ],
   ['spares a backlog within the budget', [share('a', 500)], { bySize: 880 }, [880, '', false]],
@@ -75,9 +77,9 @@ test.each([
 test('only absent holders yield, and only when space is short', () => {
   const shares = fc.array(fc.tuple(fc.nat(1_000), fc.boolean()), { maxLength: 5 })
   const changes = fc.record({
-    missingBytes: fc.constantFrom(0, 1, 500),
+    spareBytes: fc.constantFrom(9_000, 0, -1, -500),
     bySize: fc.constantFrom(800, 880, 2_000),
-    mayWait: fc.boolean(),
+    byHardLimit: fc.constantFrom(800, 1_600),
   })
   fc.assert(
     fc.property(shares, changes, (sizes, change) => {
@@ -86,7 +88,7 @@ test('only absent holders yield, and only when space is short', () => {
       )
       const [target, yielding] = plan(holders, change)
       expect(yielding).not.toContain('p')
-      if (change.missingBytes === 0 && change.bySize === 800) expect(yielding).toBe('')
+      if (change.spareBytes >= 0 && change.bySize === 800) expect(yielding).toBe('')
       expect([target % 80, target >= change.bySize, target <= Math.max(1_600, change.bySize)]).toEqual([
         0,
         true,
