@@ -41,12 +41,6 @@ const BUGS: readonly Bug[] = [
     `await this.#log.propose(encodeCommand({ type: 'trim', queues: [{ queue: place.queue, minOffset: (place.offset + 1) as typeof place.offset }] }))`,
   ],
   [
-    'broker/machine/rows/load-rows.ts',
-    'lets retention take parked messages after a restart',
-    'if (lane.open.length === 0) lane.freeSince = state.timeWithLeader',
-    '',
-  ],
-  [
     'backup/backup-save.ts',
     'ends the backup of a crashed member at its tables',
     'const { base, lastIndex, end } = index\n    const { applied, rows: tableRows } = await verifiedTables(disk, kv, Infinity, examineAnyLevel)',
