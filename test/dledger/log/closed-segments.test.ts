@@ -74,6 +74,12 @@ test.each([0, 5])('a restart with %i applied entries finds the same records and 
   ])
 })
 
+test('the positions that a closed segment skips have no size', async () => {
+  const { start } = await closedTwice(new SimDisk())
+  const positions = [SEGMENT - 1, SEGMENT, 2 * SEGMENT - 1]
+  expect(positions.map((position) => start.bytesBefore(position) / SIZE)).toEqual([2, 2, 4])
+})
+
 test('the truncation of a closing record opens its segment again', async () => {
   const disk = new SimDisk()
   const log = await closedTwice(disk)

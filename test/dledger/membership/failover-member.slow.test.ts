@@ -432,7 +432,7 @@ test.each([
     await stop(west)
     await write(group, 'east alone')
     await stop(east)
-    const bytes = old.log.end - (await surveyOf(old)).startPosition
+    const bytes = old.log.start.bytesFrom((await surveyOf(old)).startPosition)
     await removeCheckpoint(old.disk)
     const failovers = await failOver(west)
     old.disk.space = async () => ({ freeBytes: 2 * bytes + surplus, totalBytes: 2 ** 30 })

@@ -376,4 +376,6 @@ test('a slow rate predicts a loss by age only for a subscription that keeps noth
   expect(await texts()).not.toContain('retention deletes')
   await sim.finish(setKeeping(sim.broker, GROUP.name, 't', false))
   expect(await texts()).toContain('retention deletes messages before')
+  vi.spyOn(sim.broker.settings.retention, 'hours', 'get').mockReturnValue(1)
+  expect(await texts()).not.toContain('retention deletes')
 })

@@ -37,7 +37,7 @@ export class Lane<T extends Opened> implements LanePlace {
   readonly parked: ParkedList
   /**
    * When the last open message was consumed. It is not stored: a lane that is created or loaded without an open message
-   * counts from that moment, so retention may overestimate how recently it was used, but never underestimates it.
+   * counts from that moment.
    */
   freeSince = 0 as Millis
   /** When all open messages can be redelivered. */

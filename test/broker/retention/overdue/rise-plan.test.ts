@@ -74,14 +74,14 @@ test.each([
   expect(plan(shares, changes)).toEqual(expected)
 })
 
-test('only absent holders yield, and only when space is short', () => {
+test('only absent holders yield, and only when space is short', async () => {
   const shares = fc.array(fc.tuple(fc.nat(1_000), fc.boolean()), { maxLength: 5 })
   const changes = fc.record({
     spareBytes: fc.constantFrom(9_000, 0, -1, -500),
     bySize: fc.constantFrom(800, 880, 2_000),
     byHardLimit: fc.constantFrom(800, 1_600),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(shares, changes, (sizes, change) => {
       const holders = sizes.map(([bytes, isAbsent], at) =>
         isAbsent ? share(`a${at}`, bytes) : progressing('p', bytes),

@@ -74,7 +74,9 @@ test('a slow holder is warned of before a short disk refuses its topic, and the 
   await pass(RETENTION_MS + 30_000)
   await world.ack(await sim.finish(sim.receive({ messagesMax: 1 })))
   await leave(SEGMENT_BYTES)
-  expect(overdueWarnings(sim.broker)).toMatchObject([{ text: expect.stringContaining('are then refused') }])
+  expect(overdueWarnings(sim.broker)).toMatchObject([
+    { text: expect.stringMatching(/space is short; sends to .* are then refused/) },
+  ])
   expect(verdict().findings).toEqual([])
   await leave(-SEGMENT_BYTES / 2)
   await expect(send()).rejects.toMatchObject({ code: 'LIMIT_REACHED' })
