@@ -72,6 +72,8 @@ export const LEADER_GRACE_MS = 60_000
 export const RUNNING_FILTERS_MAX = 16
 /** A filter ends this long after its last use. It must exceed the interval at which RocketMQ's gRPC clients repeat their settings. */
 export const FILTER_LIFETIME_MS = 600_000
+/** Several filters stop ageing this long after their group's last read. It must exceed the interval of classic heartbeats. */
+export const FILTER_PAUSE_AFTER_MS = 60_000
 export const ANSWER_BEFORE_DEADLINE_MS = 500
 export const REQUESTS_WAITING_MAX = 20_000
 export const REQUEST_BYTES_WAITING_MAX = 256 * MIB

@@ -5,11 +5,14 @@
  * name holds the expression. A group with one unchanging filter therefore writes nothing, and a new leader starts the lifetime of
  * that filter anew.
  *
+ * While the lifetimes are paused, the leases expire but are not deleted (`GroupFilters.retains`). The latest one dates the pause.
+ *
  * A lease cannot be shortened. An operator's end of a filter is therefore a second lease, which outlasts the first and cancels it.
  */
-import { FILTER_LIFETIME_MS } from '../../base/limits.ts'
+import { FILTER_LIFETIME_MS, FILTER_PAUSE_AFTER_MS } from '../../base/limits.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { BrokerContext } from '../context.ts'
+import type { GroupId } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import {
@@ -64,9 +67,16 @@ export class FilterRecord {
       if (silence < FILTER_LIFETIME_MS && !this.#isCancelled(group, topic, text))
         into.adopt(text, clock.mono() - silence)
     }
-    this.#leased ??= leasedFilters(view, this.#termStart.timeWithLeader)
-    for (const text of this.#leased.get(placeOf(group, topic)) ?? [])
-      adopt(text, this.#expiry(USE_PREFIX, group, topic, text) - FILTER_LIFETIME_MS)
+    this.#leased ??= leasedFilters(view)
+    const leased = (this.#leased.get(placeOf(group, topic)) ?? [])
+      .filter((text) => this.#isLeased(group, topic, text))
+      .map((text) => ({ text, usedAt: this.#expiry(USE_PREFIX, group, topic, text) - FILTER_LIFETIME_MS }))
+    const pausedAt = Math.max(...leased.map(({ usedAt }) => usedAt)) + FILTER_PAUSE_AFTER_MS
+    const wereSeveral = leased.filter(({ usedAt }) => pausedAt - usedAt < FILTER_LIFETIME_MS).length > 1
+    const pauseMs = wereSeveral ? Math.max(0, timeWithLeader() - pausedAt) : 0
+    for (const { text, usedAt } of leased) adopt(text, usedAt + pauseMs)
+    // A new term must not count as a read.
+    if (into.areSeveral) return
     const recorded = recordedFilter(view, group, topic)
     // Leases name all filters, so a recorded filter without one has ended before them.
     const isCurrent = into.all.length === 0 || into.named(recorded) !== undefined
@@ -82,7 +92,12 @@ export class FilterRecord {
     return !isSameFilterText(recorded, NO_FILTER) && !isNamedBy(filter, recorded)
   }
 
-  /** Takes or renews the lease of each filter. */
+  /** Whether each filter has a lease, which may have expired. */
+  hasLeases(group: GroupView, topic: string, { all }: RunningFilters): boolean {
+    return all.every(({ filter }) => this.#isLeased(group, topic, distinctText(filter)))
+  }
+
+  /** Takes or renews the lease of each filter. It is one command, because a lease left behind after a pause would count as ended. */
   async lease(group: GroupView, topic: string, { all }: RunningFilters): Promise<void> {
     const [now, mono] = [this.#options.timeWithLeader(), this.#options.clock.mono()]
     const renewals = all.flatMap((running) => {
@@ -91,19 +106,24 @@ export class FilterRecord {
       const isValid =
         leftMs + DRIFT_MS >= FILTER_LIFETIME_MS - silence && !this.#isCancelled(group, topic, text)
       if (isValid || silence >= FILTER_LIFETIME_MS) return []
-      return this.#take(leaseOf(USE_PREFIX, group, topic, text), Math.ceil(LEASE_MS - silence))
+      return { name: leaseOf(USE_PREFIX, group, topic, text), ttlMs: Math.ceil(LEASE_MS - silence) }
     })
-    await Promise.all(renewals)
+    const names = renewals.map(({ name }) => name)
+    if (names.length > 0) await this.#take(names, Math.max(...renewals.map(({ ttlMs }) => ttlMs)))
   }
 
   /** Records that an operator has ended the filter. */
   end(group: GroupView, topic: string, text: FilterText): Promise<void> {
-    return this.#take(leaseOf(END_PREFIX, group, topic, text), LEASE_MS)
+    return this.#take([leaseOf(END_PREFIX, group, topic, text)], LEASE_MS)
   }
 
   /** Whether an operator has ended the filter in the last `ms`. */
   isEndedWithin(group: GroupView, topic: string, text: FilterText, ms: number): boolean {
     return this.#expiry(END_PREFIX, group, topic, text) - LEASE_MS >= this.#options.timeWithLeader() - ms
+  }
+
+  #isLeased(group: GroupView, topic: string, text: FilterText): boolean {
+    return this.#expiry(USE_PREFIX, group, topic, text) > this.#expiry(END_PREFIX, group, topic, text)
   }
 
   #isCancelled(group: GroupView, topic: string, text: FilterText): boolean {
@@ -124,8 +144,8 @@ export class FilterRecord {
   }
 
   /** A full disk must stop no consumer, so it leaves the lease to a later round. */
-  async #take(name: string, ttlMs: number): Promise<void> {
-    const command = encodeCommand({ type: 'setLeases', ttlMs, names: [name] })
+  async #take(names: readonly string[], ttlMs: number): Promise<void> {
+    const command = encodeCommand({ type: 'setLeases', ttlMs, names })
     await this.#options.log.propose(command).catch(ignoreDiskFull)
   }
 }
@@ -143,12 +163,24 @@ function announcedFilter({ classic }: GroupView, topic: string): FilterText | un
   return subscription && parseSubscription(subscription)?.text
 }
 
-function leasedFilters({ leases }: MachineView, now: number): Map<string, FilterText[]> {
+/** `undefined` unless the lease records the use of a filter. */
+export function parseLease(name: string): { groupId: GroupId; topic: string; text: FilterText } | undefined {
+  if (!name.startsWith(USE_PREFIX)) return undefined
+  const [place, language, expression] = JSON.parse(name.slice(USE_PREFIX.length)) as LeaseKey
+  const slash = place.indexOf('/')
+  return {
+    groupId: Number(place.slice(0, slash)),
+    topic: place.slice(slash + 1),
+    text: { language, expression },
+  }
+}
+
+function leasedFilters({ leases }: MachineView): Map<string, FilterText[]> {
   const byPlace = new Map<string, FilterText[]>()
-  for (const [name, { expiresAt }] of leases) {
-    if (!name.startsWith(USE_PREFIX) || expiresAt <= now) continue
-    const [place, language, expression] = JSON.parse(name.slice(USE_PREFIX.length)) as LeaseKey
-    byPlace.getOrInsertComputed(place, () => []).push({ language, expression })
+  for (const name of leases.keys()) {
+    const leased = parseLease(name)
+    if (leased !== undefined)
+      byPlace.getOrInsertComputed(placeOf({ id: leased.groupId }, leased.topic), () => []).push(leased.text)
   }
   return byPlace
 }
@@ -159,6 +191,6 @@ function leaseOf(prefix: string, group: GroupView, topic: string, text: FilterTe
   return prefix + JSON.stringify([placeOf(group, topic), text.language, text.expression] satisfies LeaseKey)
 }
 
-function placeOf({ id }: GroupView, topic: string): string {
+function placeOf({ id }: Pick<GroupView, 'id'>, topic: string): string {
   return `${id}/${topic}`
 }

@@ -14,7 +14,7 @@ import { MESSAGE_TYPE_LITE } from '../machine/catalog/topics.ts'
 import type { GroupId, TopicId } from '../machine/commands.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import type { SubscriptionUses } from '../subscription/subscription-uses.ts'
-import { FilterRecord, recordedFilter, type RecordOptions, RENEWAL_MS } from './filter-record.ts'
+import { FilterRecord, parseLease, recordedFilter, type RecordOptions, RENEWAL_MS } from './filter-record.ts'
 import { distinctText, filterId, isNamedBy, isStandIn, type MessageFilter } from './message-filter.ts'
 import {
   exchangeWithPeers,
@@ -50,7 +50,7 @@ export class GroupFilters extends LeaderJob {
   /** By group and topic name. A classic consumer can subscribe to a topic that does not exist yet. */
   readonly #byGroup = new Map<GroupId, Map<string, RunningFilters>>()
   readonly #record: FilterRecord
-  /** Some filter has a lease to renew. A lone filter without one holds up no message, so a slow round can end it. */
+  /** Some filter has a lease to renew. A slow round suffices for paused filters, and for a lone one, which holds up no message. */
   #hasLeases = false
 
   constructor(options: GroupFiltersOptions) {
@@ -102,16 +102,16 @@ export class GroupFilters extends LeaderJob {
     return call
   }
 
-  leave({ running }: FilterCall): void {
+  leave({ filters, running }: FilterCall): void {
     assert(running.callCount > 0, 'a call leaves once')
+    running.usedMono = this.#noteRead(filters)
     running.callCount--
-    running.usedMono = this.#options.clock.mono()
   }
 
   /** Starts the filter, or its lifetime anew. The result needs no `leave`. Throws LIMIT_REACHED. */
   use(group: GroupView, topic: string, filter: MessageFilter, clientId: string): FilterCall {
     const filters = this.open(group, topic)
-    const mono = this.#options.clock.mono()
+    const mono = this.#noteRead(filters)
     const known = filters.find(filter)
     const running = known ?? filters.add(filter, mono)
     // After a long silence, the lease of one of several filters no longer covers a whole lifetime.
@@ -147,14 +147,16 @@ export class GroupFilters extends LeaderJob {
 
   /** A consumer is too busy to read. That starts no filter, because the consumer may never read. */
   announced(group: GroupView, topic: string, filter: MessageFilter): void {
-    const running = this.open(group, topic).named(distinctText(filter))
-    if (running !== undefined) running.usedMono = this.#options.clock.mono()
+    const filters = this.open(group, topic)
+    const running = filters.named(distinctText(filter))
+    if (running !== undefined) running.usedMono = this.#noteRead(filters)
   }
 
   /** Call it before `filter` may replace the recorded filter, and wait for the result. Throws LIMIT_REACHED. */
   async prepare(group: GroupView, topic: string, filter: MessageFilter): Promise<void> {
     const filters = this.open(group, topic)
     if (filters.named(distinctText(filter)) !== undefined) return
+    this.#noteRead(filters)
     filters.requireRoom()
     await this.#record.lease(group, topic, filters)
   }
@@ -194,9 +196,31 @@ export class GroupFilters extends LeaderJob {
     return filters === undefined ? [] : reportOf(filters, clock.mono())
   }
 
+  /** Whether an expired lease is the record of one of several filters, which lasts as long as their subscription. */
+  retains(lease: string): boolean {
+    const { view } = this.#options
+    const leased = parseLease(lease)
+    const group = leased && view.groupById(leased.groupId)
+    if (leased === undefined || group === undefined || !this.#isSubscribed(group, leased.topic)) return false
+    const filters = this.open(group, leased.topic)
+    return filters.areSeveral && filters.named(leased.text) !== undefined
+  }
+
   /** Ends the held pulls of the group, so that their clients pull again. */
   wake({ id }: GroupView): void {
     for (const [topic, filters] of this.#byGroup.get(id) ?? []) this.#wake(topic, filters)
+  }
+
+  /** Ends a pause of the lifetimes, and returns the time. */
+  #noteRead(filters: RunningFilters): number {
+    const mono = this.#options.clock.mono()
+    filters.skipPause(mono)
+    filters.readMono = mono
+    return mono
+  }
+
+  #isSubscribed({ id }: GroupView, topic: string): boolean {
+    return this.#options.view.subscriptions.find(id, topic) !== undefined
   }
 
   #wake(topicName: string, filters: RunningFilters): void {
@@ -228,6 +252,7 @@ export class GroupFilters extends LeaderJob {
     const group = view.group(report.group)
     if (group === undefined || view.topic(topic) === undefined || !log.leading) return undefined
     const filters = this.open(group, topic)
+    filters.skipPause(clock.mono())
     for (const { silentMs: silence = 0, ...text } of report.filters) {
       const usedMono = clock.mono() - silence
       // A report ages on its way. Two broker groups must not keep a filter running by returning it to each other.
@@ -260,7 +285,14 @@ export class GroupFilters extends LeaderJob {
   /** Ends the filters whose lifetime is over, and records the others for the next leader. */
   async #settle(group: GroupView, topicName: string, filters: RunningFilters): Promise<void> {
     const { view, uses, clock } = this.#options
-    const isOver = (running: RunningFilter): boolean => silentMs(running, clock.mono()) >= FILTER_LIFETIME_MS
+    const isSubscribed = this.#isSubscribed(group, topicName)
+    const isOver = (running: RunningFilter): boolean => {
+      const mono = clock.mono()
+      // A group without a subscription has no backlog for which its filters could wait.
+      if (filters.skipPause(mono) && !isSubscribed && mono - filters.readMono >= FILTER_LIFETIME_MS)
+        return true
+      return silentMs(running, mono) >= FILTER_LIFETIME_MS
+    }
     const over = filters.all.filter(isOver)
     if (over.length > 0) {
       const topic = view.topic(topicName)
@@ -273,7 +305,8 @@ export class GroupFilters extends LeaderJob {
     }
     if (this.of(group.id)?.get(topicName) !== filters || !this.#record.needsLeases(group, topicName, filters))
       return
-    this.#keepRounds()
+    if (!filters.skipPause(clock.mono())) this.#keepRounds()
+    else if (!isSubscribed || this.#record.hasLeases(group, topicName, filters)) return
     await this.#record.lease(group, topicName, filters)
   }
 

@@ -1,13 +1,13 @@
 /**
  * The filters with which one consumer group reads one topic. The leader keeps them in memory. Pure.
  *
- * A filter runs from its first use until `FILTER_LIFETIME_MS` after its last, whichever client or protocol uses it. Times are
- * monotonic.
+ * A filter runs from its first use until `FILTER_LIFETIME_MS` after its last, whichever client or protocol uses it. Several
+ * filters age only while the group reads. Times are monotonic.
  */
 import { assert } from '../../base/assert.ts'
 import type { QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { FILTER_LIFETIME_MS, RUNNING_FILTERS_MAX } from '../../base/limits.ts'
+import { FILTER_LIFETIME_MS, FILTER_PAUSE_AFTER_MS, RUNNING_FILTERS_MAX } from '../../base/limits.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import type { FilterText } from '../machine/subscription/subscription-commands.ts'
 import { isNamedBy, isSameFilter, isStandIn, type MessageFilter } from './message-filter.ts'
@@ -17,6 +17,7 @@ export interface RunningFilter {
   readonly filter: MessageFilter
   /** The receives in progress. Rule: a filter with a receive does not end. */
   callCount: number
+  /** The last use, plus the pauses since then. */
   usedMono: number
   /** The last client that has used the filter, for operators. It can be empty. */
   clientId: string
@@ -38,9 +39,21 @@ export class RunningFilters {
   readonly waits = new Map<QueueNumber, FilterWait>()
   /** By client id, the filter that each classic member has last used. It can list members that have left. */
   readonly ofMembers = new Map<string, RunningFilter>()
+  /** The group's last read, in any broker group. A read whose filter is refused counts, so that it gets room in the end. */
+  readMono = -Infinity
+  #skippedUntilMono = -Infinity
 
   get areSeveral(): boolean {
     return this.all.length > 1
+  }
+
+  /** Whether the lifetimes are paused, because the group does not read. If so, takes the pause out of the filters' ages. */
+  skipPause(mono: number): boolean {
+    const startMono = Math.max(this.readMono + FILTER_PAUSE_AFTER_MS, this.#skippedUntilMono)
+    if (!this.areSeveral || mono < startMono || this.all.some(({ callCount }) => callCount > 0)) return false
+    for (const running of this.all) running.usedMono += mono - startMono
+    this.#skippedUntilMono = mono
+    return true
   }
 
   find(filter: MessageFilter): RunningFilter | undefined {
@@ -72,6 +85,7 @@ export class RunningFilters {
 
   /** Takes over a use from an earlier leader or another broker group. A filter beyond the limit is left out. */
   adopt(text: FilterText, usedMono: number): void {
+    this.readMono = Math.max(this.readMono, usedMono)
     const known = this.named(text)
     if (known !== undefined) known.usedMono = Math.max(known.usedMono, usedMono)
     else if (this.all.length < RUNNING_FILTERS_MAX) this.add(parseRecorded(text), usedMono)
@@ -112,7 +126,7 @@ export class RunningFilters {
   }
 }
 
-/** The time since the filter's last use. */
+/** The time since the filter's last use, without the pauses that `skipPause` has taken out. */
 export function silentMs({ callCount, usedMono }: RunningFilter, mono: number): number {
   return callCount > 0 ? 0 : Math.max(0, mono - usedMono)
 }

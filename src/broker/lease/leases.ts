@@ -24,6 +24,8 @@ export interface LeasesOptions extends Pick<BrokerContext, 'view' | 'clock' | 'l
   readonly timeWithLeader: () => number
   /** False while the disks are too full for anything but freeing space. */
   readonly canWrite: () => boolean
+  /** Whether an expired lease still serves as a record. It then stays, and causes no log traffic. */
+  readonly isRetained: (name: string) => boolean
 }
 
 const ROUND_EVERY_MS = 1_000
@@ -43,6 +45,8 @@ export class Leases extends LeaderJob {
   readonly #granted = new Map<string, number>()
   /** Leases that were taken before the log could record them. */
   readonly #unrecorded = new Map<string, LeaseTerms>()
+  /** The expired leases that the last round has retained. */
+  #retainedCount = 0
   #leadingSinceMono = 0
 
   constructor(options: LeasesOptions) {
@@ -51,8 +55,8 @@ export class Leases extends LeaderJob {
       name: 'leases',
       phrase: 'leases could not be maintained',
       everyMs: ROUND_EVERY_MS,
-      isDue: () => options.view.leases.size > 0 || this.#unrecorded.size > 0,
-      hasHousekeeping: () => this.#granted.size > 0,
+      isDue: () => options.view.leases.size > this.#retainedCount || this.#unrecorded.size > 0,
+      hasHousekeeping: () => this.#granted.size > 0 || this.#retainedCount > 0,
       round: () => this.#round(),
     })
     this.#options = options
@@ -61,6 +65,7 @@ export class Leases extends LeaderJob {
   override start(): void {
     this.#granted.clear()
     this.#unrecorded.clear()
+    this.#retainedCount = 0
     this.#leadingSinceMono = this.#options.clock.mono()
     super.start()
   }
@@ -94,7 +99,7 @@ export class Leases extends LeaderJob {
   }
 
   async #round(): Promise<void> {
-    const { view, log, timeWithLeader, canWrite, clock } = this.#options
+    const { view, log, timeWithLeader, canWrite, isRetained, clock } = this.#options
     if (!log.leading) return
     const now = timeWithLeader()
     for (const [name, expiresAt] of this.#granted) {
@@ -105,13 +110,16 @@ export class Leases extends LeaderJob {
     if (!canWrite()) return
     await Promise.all(unrecorded.map(([name, terms]) => this.renew([name], terms)))
     const obsolete: string[] = []
+    this.#retainedCount = 0
     for (const [name, { expiresAt }] of view.leases) {
-      if (now - expiresAt > EXPIRED_RETENTION_MS && obsolete.push(name) >= NAMES_PER_COMMAND_MAX) break
+      if (now - expiresAt <= EXPIRED_RETENTION_MS) continue
+      if (isRetained(name)) this.#retainedCount++
+      else if (obsolete.push(name) >= NAMES_PER_COMMAND_MAX) break
     }
     if (obsolete.length > 0) await this.#propose({ type: 'setLeases', ttlMs: 0, names: obsolete })
     const termMs = clock.mono() - this.#leadingSinceMono
     const isStampDue = now - view.timeWithLeader >= Math.min(UNSTAMPED_MS_MAX, termMs * UNSTAMPED_SHARE_MAX)
-    if (view.leases.size > 0 && isStampDue) await this.#propose({ type: 'advance' })
+    if (view.leases.size > this.#retainedCount && isStampDue) await this.#propose({ type: 'advance' })
   }
 
   async #propose(command: Command): Promise<void> {

@@ -60,7 +60,7 @@ export function wireProtocols(
     timeWithLeader: () => foundation.time.timeWithLeader(),
     canWrite: () => !foundation.groupSpace.isReserveExhausted,
   }
-  const { repeats, deduplicator, leases } = wireLeased(foundation, expiry)
+  const { repeats, deduplicator, leases } = wireLeased(foundation, expiry, { filters })
   addHolderJobs(foundation, expiry)
   const mqtt = wireMqtt(foundation, { admission, repeats })
   const amqp = wireAmqp(foundation, { admission, deduplicator, limits, names, repeats, retentionBytes })
@@ -80,11 +80,16 @@ export function wireProtocols(
   return { repeats, deduplicator, leases, ...mqtt, ...amqp, ...classic }
 }
 
-function wireLeased({ context, jobs, log }: Foundation, { timeWithLeader, canWrite }: ExpiryInputs): Leased {
+function wireLeased(
+  { context, jobs, log }: Foundation,
+  { timeWithLeader, canWrite }: ExpiryInputs,
+  { filters }: Pick<Delivery, 'filters'>,
+): Leased {
   const repeats = new DroppedRepeats(log)
   const deduplicator = new Deduplicator({ ...context, timeWithLeader, repeats })
   jobs.add('leader', windowExpiryJob({ ...context, timeWithLeader, canWrite }))
-  const leases = jobs.add('leader', new Leases({ ...context, timeWithLeader, canWrite }))
+  const isRetained = (name: string): boolean => filters.retains(name)
+  const leases = jobs.add('leader', new Leases({ ...context, timeWithLeader, canWrite, isRetained }))
   return { repeats, deduplicator, leases }
 }
 

@@ -1,6 +1,6 @@
 /** A filter has one lifetime in every protocol, which no passing absence of its consumer shortens. */
 import { describe, expect, test, vi } from 'vitest'
-import { FILTER_LIFETIME_MS } from '../../../src/base/limits.ts'
+import { FILTER_LIFETIME_MS, RUNNING_FILTERS_MAX } from '../../../src/base/limits.ts'
 import { CLASSIC_SUBSCRIPTIONS_MAX } from '../../../src/broker/machine/classic/classic-group.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { LOSSY_FILTERS_LEVEL } from '../../../src/broker/machine/levels.ts'
@@ -10,6 +10,19 @@ import { filterOf, FilterWorld, memberOf } from '../support/filter-world.ts'
 const WORKER = { isSessionless: true }
 /** A new leader can add the slack of a lease, and ends a filter in its next round. */
 const MARGIN_MS = 45_000
+
+/** Long enough for every lease to expire and be deleted. */
+const ABSENCE_MS = FILTER_LIFETIME_MS + 180_000
+
+/** Calls `read` often enough that the group reads throughout, and at the end. */
+async function keepReading(world: FilterWorld, ms: number, read: () => Promise<string[]>): Promise<string[]> {
+  const bodies: string[] = []
+  for (let leftMs = ms; leftMs > 0 && bodies.length === 0; leftMs -= MARGIN_MS) {
+    await world.wait(Math.min(leftMs, MARGIN_MS))
+    bodies.push(...(await read()))
+  }
+  return bodies
+}
 
 test('a busy consumer keeps its filter, although its client has another consumer', async () => {
   const world = await FilterWorld.start()
@@ -68,13 +81,17 @@ describe.each(['session', 'worker', 'classic'] as const)('the filter of a stoppe
 
   test.each([false, true])('lasts for its lifetime, with a leader change: %s', async (changesLeader) => {
     const world = await stalled()
-    await world.wait(70_000)
-    expect(await read(world, 'new')).toEqual([])
+    const readFor = (ms: number): Promise<string[]> => keepReading(world, ms, () => read(world, 'new'))
+    expect(await readFor(70_000)).toEqual([])
     if (changesLeader) await world.changeLeader()
-    await world.wait(FILTER_LIFETIME_MS - 70_000 - MARGIN_MS)
-    expect(await read(world, 'new')).toEqual([])
-    await world.wait(2 * MARGIN_MS)
-    expect(await read(world, 'new')).toEqual(['new2'])
+    expect(await readFor(FILTER_LIFETIME_MS - 70_000 - MARGIN_MS)).toEqual([])
+    expect(await readFor(2 * MARGIN_MS)).toEqual(['new2'])
+  })
+
+  test('outlasts an absence of the whole group', async () => {
+    const world = await stalled()
+    await world.wait(ABSENCE_MS)
+    expect([await read(world, 'new'), await read(world, 'old')]).toEqual([[], ['old1']])
   })
 
   test.each([false, true])('ends when an operator asks, with a leader change: %s', async (changesLeader) => {
@@ -92,6 +109,63 @@ describe.each(['session', 'worker', 'classic'] as const)('the filter of a stoppe
     await world.changeLeader()
     await world.send('old', 'new')
     expect(await read(world, 'new')).toEqual([])
+  })
+})
+
+describe('after all consumers have stopped', () => {
+  async function absent(tags = ['a', 'b']): Promise<FilterWorld> {
+    const world = await FilterWorld.start()
+    for (const tag of tags) await world.take(tag, tag)
+    await world.send('b', 'a')
+    await world.wait(ABSENCE_MS)
+    return world
+  }
+
+  test('the log rests, and new leaders keep the filters for the rest of their lifetime', async () => {
+    const world = await absent()
+    for (const _ of [1, 2]) {
+      const { machine } = world.sim.broker
+      const index = machine.appliedIndex
+      await world.wait(180_000)
+      expect(machine.appliedIndex).toBe(index)
+      await world.changeLeader()
+    }
+    const read = (): Promise<string[]> => world.take('a', 'a')
+    expect(await read()).toEqual([])
+    expect(await keepReading(world, FILTER_LIFETIME_MS - 60_000 - MARGIN_MS, read)).toEqual([])
+    expect(await keepReading(world, 2 * MARGIN_MS, read)).toEqual(['a1'])
+    await world.wait(ABSENCE_MS)
+    expect(world.sim.broker.machine.leases.size).toBe(0)
+  })
+
+  test('a leader change after the first return ends no filter', async () => {
+    const world = await absent()
+    await world.take('a', 'a')
+    await world.changeLeader()
+    expect([await world.take('a', 'a'), await world.take('b', 'b')]).toEqual([[], ['b0']])
+  })
+
+  test('an operator ends a filter for good', async () => {
+    const world = await absent(['a', 'b', 'c'])
+    expect(await world.end('b')).toBe(true)
+    await world.wait(ABSENCE_MS)
+    await world.changeLeader()
+    expect(await world.take('a', 'a')).toEqual(['a1'])
+  })
+
+  test('a filter beyond the limit is refused for at most a lifetime', async () => {
+    const world = await absent(Array.from({ length: RUNNING_FILTERS_MAX }, (_, at) => `tag${at}`))
+    await expect(world.take('a', 'a')).rejects.toMatchObject({ code: 'LIMIT_REACHED' })
+    const read = (): Promise<string[]> => world.take('a', 'a').catch(() => [])
+    expect(await keepReading(world, FILTER_LIFETIME_MS, read)).toEqual(['a1'])
+  })
+
+  test('the filters go with their subscription', async () => {
+    const world = await absent()
+    const { machine, filters } = world.sim.broker
+    await world.sim.finish(world.sim.admin.leaveTopic('g', 't'))
+    await world.wait(MARGIN_MS)
+    expect([machine.leases.size, filters.of(machine.group('g')?.id ?? 0)]).toEqual([0, undefined])
   })
 })
 

@@ -82,14 +82,23 @@ test.each(Object.keys(FAULTS))(
 test.each(Object.keys(FAULTS))(
   'the filter of a consumer that never returns ends, if its group %s',
   async (fault) => {
-    const { b, pass, receive } = await holdThrough(fault)
-    for (const _ of [1, 2]) {
-      expect(await receive(b, 'old')).toEqual([])
-      await pass(FILTER_LIFETIME_MS / 2 + 30_000)
-    }
-    expect(await receive(b, 'old')).toEqual(['behind'])
+    const { receiveFor } = await holdThrough(fault)
+    expect(await receiveFor(FILTER_LIFETIME_MS - 60_000)).toEqual([])
+    expect(await receiveFor(120_000)).toEqual(['behind'])
   },
 )
+
+test('no group ends a filter or writes to its log while all consumers are absent', async () => {
+  const { a, b, pass, receive } = await holdThrough('changes its leader')
+  await pass(FILTER_LIFETIME_MS + 180_000)
+  FAULTS['changes its leader']({ a })
+  const indexes = () => [a, b].map(({ view }) => view().appliedIndex)
+  const before = indexes()
+  await pass(180_000)
+  expect(indexes()).toEqual(before)
+  expect([await receive(a, 'old'), await receive(b, 'old')]).toEqual([[], []])
+  expect(await receive(b, 'new')).toEqual(['wanted'])
+})
 
 test('a filter that an operator has ended is not learnt again from another group, and the groups then exchange nothing', async () => {
   const { world, a, b, pass, send, receive } = await startReleasing()

@@ -39,7 +39,7 @@ async function play(groupCount: 1 | 2, run: (stage: Stage) => Promise<void>, lin
       second: brokers.all.at(-1) ?? brokers.first,
       createGroup: (name, settings) => commands.createGroup({ name, topics: [topic], ...settings }),
       send: (at) => senders.send(topic, at, { count: 4, queueId: 0 }),
-      drain: (consumer, groups = brokers.running) => consumers.drain(consumer, topic, groups, 0),
+      drain: (consumer, groups = brokers.running) => consumers.drain(consumer, topic, groups, 0, 0),
     })
   }
   const delivery = { profile: 'subscriptions', levels: Array(groupCount).fill(NEWEST_LEVEL), script } as const
@@ -152,6 +152,17 @@ test('a filter that is used again after a pause of the leader survives a crash',
       await send(first)
       await first.disturb('crash', async () => undefined)
       await consumers.poll(billing, topic, first)
+    })
+  }))
+
+test('two filters survive an absence of their group, and a crash of each broker group', () =>
+  play(2, async ({ scene, topic, first, second, createGroup, send }) => {
+    const billing = await createGroup('billing', { filter: 'odd' })
+    await scene.consumers.release(billing, topic, 'even', async () => {
+      for (const at of [first, second]) await send(at)
+      await scene.rest()
+      await scene.cluster.sleep(SLACK_MS)
+      for (const at of [first, second]) await at.disturb('crash', async () => undefined)
     })
   }))
 
@@ -343,12 +354,18 @@ describe('a former filter stops holding messages back', () => {
     return lacking
   }
 
-  /** The manual's 10 minutes count from the last use, which `stall` has just made. */
+  /** The manual's 10 minutes count from the last use, which `stall` has just made, while the group reads. */
   async function expectEnd({ scene }: Stage, lacking: () => Promise<number>, lateMs = 0): Promise<void> {
-    await scene.skip(540_000)
+    const readFor = async (ms: number): Promise<void> => {
+      for (let passedMs = 0; passedMs < ms; passedMs += 30_000) {
+        await scene.skip(30_000)
+        await lacking()
+      }
+    }
+    await readFor(540_000)
     await scene.cluster.sleep(SLACK_MS)
     expect(await lacking()).toBeGreaterThan(0)
-    await scene.skip(60_000 + lateMs)
+    await readFor(60_000 + lateMs)
     await scene.cluster.sleep(SLACK_MS)
     expect(await lacking()).toBe(0)
   }

@@ -1,7 +1,11 @@
 /** The consumers of all groups. They record what they get, and demand nothing. */
 import { broken } from '../../../../../src/base/assert.ts'
 import { FIRST_SUBSCRIPTION_LEVEL } from '../../../../../src/broker/machine/levels.ts'
-import type { GroupDescription, ListGroupsResponse } from '../../../../../src/rpc/generated/admin-types.ts'
+import type {
+  GroupDescription,
+  GroupInspection,
+  ListGroupsResponse,
+} from '../../../../../src/rpc/generated/admin-types.ts'
 import type { Group } from '../../member/broker-group.ts'
 import { HOUR_MS } from '../../settings.ts'
 import { nameOf } from '../brokers.ts'
@@ -12,6 +16,8 @@ import { announce, type Consumer, LANES, leave, pollOf, seekToEnd, VISITS } from
 const BROADCASTER = { group: 'caches', clientId: 'caches', filter: '*' } as const
 /** How often a drain waits for missing messages, so that later steps find consumers that have caught up. */
 const WAITS_MAX = 5
+/** A former filter ends only while its group reads: after the manual's 10 minutes, and the slack of a new leader. */
+const FILTER_MINUTES_MAX = 11
 
 export interface PollOptions {
   readonly messagesMax?: number
@@ -74,11 +80,12 @@ export class Consumers {
     topic: Topic,
     groups: readonly Group[],
     waitsMax = WAITS_MAX,
+    filterMinutesMax = FILTER_MINUTES_MAX,
   ): Promise<void> {
     const scene = this.#scene
     const subscription = topic.model.of(consumer.name)
     for (const at of groups) {
-      for (let waits = 0; ;) {
+      for (let waits = 0, minutes = 0; ;) {
         let count = 0
         for (const instance of subscription.filters.keys())
           count += await this.poll(consumer, topic, at, { instance })
@@ -86,7 +93,13 @@ export class Consumers {
         if (subscription.owedIn(nameOf(at)).length === 0) break
         await this.#recordBacklog(consumer, topic, at)
         // After a long wait, one of two overlapping releases would no longer count as running.
-        if (waits++ === waitsMax || subscription.filters.length > 1) break
+        if (subscription.filters.length > 1) break
+        if (minutes < filterMinutesMax && (await waitsForFilter(consumer, at))) {
+          minutes++
+          await scene.skip(60_000)
+          continue
+        }
+        if (waits++ === waitsMax) break
         await (waits === 1 ? scene.rest() : scene.cluster.sleep(waits * 400))
       }
       if (subscription.excused.keys().some(({ brokerGroup }) => brokerGroup === nameOf(at)))
@@ -241,6 +254,15 @@ export class Consumers {
       backlog: row?.backlog ?? 0,
     })
   }
+}
+
+/** As `group why`. */
+async function waitsForFilter({ name: group }: Consumer, at: Group): Promise<boolean> {
+  const { queues } = await at.rpc<GroupInspection>('Admin', 'InspectGroup', {
+    group,
+    brokerGroups: [nameOf(at)],
+  })
+  return queues.some(({ filterWait }) => filterWait !== undefined)
 }
 
 /** Each release of an application has its own clients. */
