@@ -2,6 +2,7 @@
 import { RETENTION_KINDS } from '../../base/attributes/topic.ts'
 import type { BrokerContext } from '../context.ts'
 import { encodeCommand } from '../machine/codec/command-encode.ts'
+import { CLOSED_SEGMENTS_LEVEL, OVERDUE_LEVEL } from '../machine/levels.ts'
 import type { LatePointers } from './floor/late-pointers.ts'
 import { retentionKindOf } from './retention-kinds.ts'
 
@@ -27,6 +28,16 @@ export class UnreadableSearch {
     }
     this.#isDone = true
   }
+}
+
+/** Whether a trim can state what the leader found owed. */
+export function statesOwedFrom({ level }: BrokerContext['view']): boolean {
+  return level >= OVERDUE_LEVEL
+}
+
+/** Whether every member accepts a segment that was closed before it was full. */
+export function closesSegments({ level }: BrokerContext['view']): boolean {
+  return level >= CLOSED_SEGMENTS_LEVEL
 }
 
 /** Ends the grace period that an outage starts at an earlier format level, so that the entries of ledgers expire. */

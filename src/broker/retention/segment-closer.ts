@@ -15,7 +15,7 @@ import type { BrokerContext } from '../context.ts'
 import { mayHoldData, neededToFreeSpace } from '../machine/codec/command-traits.ts'
 import { commandEnd, timesOf } from '../machine/codec/entry-codec.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { CLOSED_SEGMENTS_LEVEL } from '../machine/levels.ts'
+import { closesSegments } from './legacy.ts'
 
 /**
  * A segment stays open for this share of `hoursMax` from its first data, which adds at most 20 segments to the log. The manual
@@ -49,7 +49,7 @@ export class SegmentCloser {
   async closeIfDue(): Promise<void> {
     const { view, log, now, config, retained } = this.#options
     const { hoursMax } = config
-    if (hoursMax === undefined || view.level < CLOSED_SEGMENTS_LEVEL) return
+    if (hoursMax === undefined || !closesSegments(view)) return
     const newest = await this.#searchNewest()
     const { start, firstDataMs = Infinity } = newest
     if (now() + view.setBackMs - firstDataMs < OPEN_SHARE * hoursMax * HOUR_MS) return

@@ -87,7 +87,7 @@ const LATER: Readonly<Record<number, readonly string[]>> = {
     '168.1',
     '169.1',
   ],
-  19: ['3.7', '21.6'],
+  19: ['3.7', '16.4', '21.6'],
 }
 
 /** The meta row with another level, and the checksum that belongs to it. */

@@ -7,7 +7,6 @@ import { proposeUntilFinished } from '../../bulk-driver.ts'
 import type { BrokerContext } from '../../context.ts'
 import type { QueueEntry, QueueNumber, Trim } from '../../machine/commands.ts'
 import { encodeCommand } from '../../machine/index.ts'
-import { OVERDUE_LEVEL } from '../../machine/levels.ts'
 import type { TrimmedQueue } from '../../machine/retention/release-commands.ts'
 import type { MachineView } from '../../machine/machine-view.ts'
 import type { QueueView, TopicView } from '../../machine/view.ts'
@@ -19,6 +18,7 @@ import { snapshotOf } from '../../queue/queue-snapshot.ts'
 import { allQueuesOf } from '../../catalog/topic-queues.ts'
 import type { KeptMessages } from '../keeping/kept-messages.ts'
 import { NOBODY, type OverdueMessages, type Yielding } from '../overdue/overdue-messages.ts'
+import { statesOwedFrom } from '../legacy.ts'
 import { isBestEffort } from '../retention-kinds.ts'
 
 /** Applying a trim visits every group for each queue. */
@@ -117,8 +117,7 @@ export class QueueTrimmer {
     dueEnd: QueueOffset,
     yielding: Yielding,
   ): Promise<TrimmedQueue> {
-    const isChecked = this.#view.level >= OVERDUE_LEVEL
-    const owedFrom = isChecked ? this.#kept.releaseCheck().firstOwed(queue) : undefined
+    const owedFrom = statesOwedFrom(this.#view) ? this.#kept.releaseCheck().firstOwed(queue) : undefined
     const end = queueOffset(Math.min(limit.minOffset, dueEnd))
     const { minOffset, ended } = await this.#overdue.trimLimit(queue, end, yielding)
     const isEarlier = ended !== undefined && ended.from < (limit.ended?.from ?? Infinity)
