@@ -88,6 +88,8 @@ function stateOf(
 ): DeliveryState['state'] | undefined {
   const claimed = group.topics.includes(topicId) ? view.stateOf(group.id, queue, offset) : undefined
   const stored = view.pullOffset(group.id, queue)
+  // After a change to pulls, the offset has passed the remaining claims, which the leader has yet to turn into retries.
+  if (claimed === 'inFlight' || claimed === 'visible') return claimed
   if (claimed !== undefined && (stored === undefined || group.classic?.isClassic !== true)) return claimed
   if (stored !== undefined) return offset < stored.offset ? 'committed' : 'uncommitted'
   const backlog = queueBacklog(view, group.id, queue)
