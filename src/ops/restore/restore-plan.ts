@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { parseBrokerConfig } from '../../config/config-file.ts'
 import type { BrokerConfig } from '../../config/config.ts'
+import { withoutRemovedLines } from '../../config/removed-keys.ts'
 import { expiryWarning } from '../backup/expiry-warning.ts'
 import { allHostsOf, dataDirectoryOf, type HostSet, type Group } from '../deployment/host-set.ts'
 import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
@@ -116,7 +117,8 @@ export function expiryWarnings(target: Pick<Target, 'set' | 'group'>, point: Poi
 }
 
 function configOf({ set, group }: Pick<Target, 'set' | 'group'>, host: string): BrokerConfig {
-  return parseBrokerConfig(memberConfig({ ...set, hosts: allHostsOf(set) }, group, host), DEPLOYMENT_FILE)
+  const text = memberConfig({ ...set, hosts: allHostsOf(set) }, group, host)
+  return parseBrokerConfig(withoutRemovedLines(text), DEPLOYMENT_FILE)
 }
 
 function pathOf(set: HostSet, group: string, { name }: Copy): string {
