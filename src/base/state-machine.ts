@@ -58,7 +58,7 @@ export interface MachinePart {
   /** Whether the part handles this command kind and version. */
   knows(kind: number, version: number): boolean
   /**
-   * An entry begins; `now` is its log time. Ages are measured against `expiryTime`: `now`, or 0 in a grace period.
+   * An entry begins; `now` is its log time. Ages are measured against `expiryTime`: `now`, or 0 in the grace period of an older level.
    * `level` is the format level before the entry. Leases use `timeWithLeader`. `setBackMs` is the sum of all steps back of log time.
    */
   begin(now: Millis, expiryTime: Millis, level: number, timeWithLeader: number, setBackMs: number): void

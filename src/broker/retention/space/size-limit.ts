@@ -51,7 +51,7 @@ export function isDefeatedByOtherFiles(limitBytes: number, { logBytes, otherByte
   return Math.min(logBytes, LOG_SHARE_MIN * limitBytes) + otherBytes > limitBytes && logBytes < otherBytes
 }
 
-/** The move budget: what retained data leaves of half the limit, and at least an eighth of the limit. */
+/** The move budget of absent holders: what retained data leaves of half the limit, and at least an eighth of the limit. */
 export function moveBudgetBytes(limitBytes: number, retainedBytes: number): number {
   return Math.floor(Math.max(MOVE_BUDGET_SHARE_MIN * limitBytes, limitBytes / 2 - retainedBytes))
 }
