@@ -35,7 +35,7 @@ import { OverdueMessages } from './overdue/overdue-messages.ts'
 import { endedTransactions, overdueTransactions, rollBackEnded } from './overdue/parked-transactions.ts'
 import { SPARED_SEGMENT_SHARE } from './overdue/rise-plan.ts'
 import { type PinMover, pinMovers } from './floor/pin-movers.ts'
-import { proposeEnds, releaseConsumed } from './keeping/releaser.ts'
+import { endPastHardLimit, releaseConsumed } from './keeping/releaser.ts'
 import { rulesOf } from './retention-kinds.ts'
 import type { RefusedOwner } from './keeping/retained-budget.ts'
 import { sharedPauseMs } from '../shared-rounds.ts'
@@ -126,7 +126,6 @@ export class Retention extends LeaderJob {
       ...options,
       kept,
       overdue,
-      endPastHardLimit: () => this.#endStranded(),
       exclusively,
       movers: pinMovers(options, options.ledgers),
     })
@@ -245,7 +244,7 @@ export class Retention extends LeaderJob {
           await this.#trimmer.trimCompacted(await markAt(this.#options, view.compactedTo), since)
         await this.#trimAged(since)
         await this.#trimmer.trimTopics(now())
-        await this.#endStranded()
+        await endPastHardLimit(this.#options.log, this.overdue)
         await this.#trimmer.dropPages()
       })
     }
@@ -285,12 +284,6 @@ export class Retention extends LeaderJob {
       if (holder.kind === 'subscription' && topic !== undefined && group !== undefined)
         await uses.recordReads(topic, [group], 'none')
     }
-  }
-
-  /** A trim leaves the messages that are in flight or parked, but a hard limit ends them too. */
-  async #endStranded(): Promise<void> {
-    for await (const { queue, offsets } of this.overdue.pastHardLimit())
-      await proposeEnds(this.#options.log, 'lost', queue, offsets)
   }
 
   /** Trims the expired messages of segments that stay, such as the newest one, which a quiet group never fills. */

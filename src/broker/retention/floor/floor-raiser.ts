@@ -24,7 +24,7 @@ import { MessageMover } from './message-mover.ts'
 import type { OverdueMessages, Yielding } from '../overdue/overdue-messages.ts'
 import { type FloorMark, QueueTrimmer } from './queue-trimmer.ts'
 import type { PinMover } from './pin-movers.ts'
-import { endExpiredStranded, floorAt } from '../keeping/releaser.ts'
+import { endExpiredStranded, endPastHardLimit, floorAt } from '../keeping/releaser.ts'
 
 const POLL_MS = 100
 /** How long a step waits for space, because the other members delete a segment and report it a little later. */
@@ -35,8 +35,6 @@ export interface FloorRaiserOptions extends LiveDataOptions {
   readonly logger: Logger
   readonly kept: KeptMessages
   readonly overdue: OverdueMessages
-  /** Ends the messages in flight or parked that are past a hard limit, so that no copy of them is made. */
-  readonly endPastHardLimit: () => Promise<void>
   readonly movers: Readonly<Record<PinName, PinMover>>
   readonly room: () => Promise<DiskRoom>
   /** Runs work while nothing else moves messages or the floor. */
@@ -213,7 +211,7 @@ export class FloorRaiser {
   async #finishWithOwed(end: LogPosition, mover: MessageMover, expiry: Expiry): Promise<void> {
     // Whatever the trims have spared is moved, even if the reason for sparing it has ended since.
     while ((await mover.moveAll(this.live.queued(() => end))) > 0);
-    await this.#options.endPastHardLimit()
+    await endPastHardLimit(this.#options.log, this.#options.overdue)
     await mover.moveAll(this.#stranded(expiry))
     await endExpiredStranded(this.#options)
     await proposeUntilFinished(this.#options.log, floorAt(this.#options, end))

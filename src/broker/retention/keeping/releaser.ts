@@ -11,6 +11,7 @@ import type { QueueView } from '../../machine/view.ts'
 import { deleteBroadcasters } from '../../subscription/deletions.ts'
 import type { SubscriptionSync } from '../../subscription/subscription-sync.ts'
 import type { SubscriptionUses } from '../../subscription/subscription-uses.ts'
+import type { OverdueMessages } from '../overdue/overdue-messages.ts'
 import type { Keepers } from './keepers.ts'
 import type { KeptMessages } from './kept-messages.ts'
 import { isAhead } from '../../machine/retention/release-mark.ts'
@@ -109,8 +110,14 @@ export async function endExpiredStranded({ log, kept }: ReleaserOptions): Promis
     for (const [queue, offsets] of byQueue) await proposeEnds(log, reason, queue, offsets)
 }
 
+/** A trim leaves the messages that are in flight or parked, but a hard limit ends them too. */
+export async function endPastHardLimit(log: ReleaserOptions['log'], overdue: OverdueMessages): Promise<void> {
+  for await (const { queue, offsets } of overdue.pastHardLimit())
+    await proposeEnds(log, 'lost', queue, offsets)
+}
+
 /** Ends messages below the minimum of their queue, for every group that holds them. */
-export async function proposeEnds(
+async function proposeEnds(
   log: ReleaserOptions['log'],
   reason: UnconsumedEnd,
   queue: QueueNumber,
